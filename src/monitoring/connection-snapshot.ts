@@ -27,6 +27,8 @@ export interface ConnectionSnapshot {
   readonly type: "" | "nats" | "websocket" | "mqtt";
   /** The client identifier of an MQTT client. */
   readonly mqttClient?: string | undefined;
+  /** A leaf link that only tested a login. */
+  readonly isCheck?: boolean | undefined;
   readonly ip: string;
   readonly port: number;
   readonly start: Millis;
@@ -114,6 +116,7 @@ export function snapshotLink(link: Link, closed: ClosedFacts | null = null): Con
     kind: isLeaf ? "Leafnode" : "Client",
     type: TYPES[link.connectionType],
     mqttClient: link.codec?.id,
+    isCheck: link.leaf?.isCheck,
     ip: link.host,
     port: link.port,
     start: link.opened,

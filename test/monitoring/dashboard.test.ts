@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { loadConfigText } from "../../src/config/index.ts";
 import { finish } from "../../src/core/index.ts";
 import { BackgroundSamples } from "../../src/monitoring/dashboard/background-samples.ts";
 import { Fleet } from "../../src/monitoring/dashboard/fleet.ts";
@@ -13,8 +14,10 @@ import { LinkHistory } from "../../src/monitoring/dashboard/link-history.ts";
 import { RateMeter } from "../../src/monitoring/dashboard/rates.ts";
 import { topology } from "../../src/monitoring/dashboard/topology.ts";
 import type { TopologyNode, Views } from "../../src/monitoring/dashboard/views.ts";
+import { TrialLogin } from "../../src/server/fleet/trial-login.ts";
 import { type Server, type StartOptions, startServer } from "../../src/server/index.ts";
 import { OpenPages } from "../../src/server/node/dashboard/open-pages.ts";
+import { nodeHost } from "../../src/server/node/host.ts";
 import { reservePorts } from "../support/ports.ts";
 import { PATIENT } from "../support/until.ts";
 
@@ -206,6 +209,31 @@ test("dashboard: a hub lists a leaf node that has left, and the leaf node does n
   deepEqual((await view(leaf, "status")).links, { up: 0, warning: 0, down: 0, off: 1 });
 });
 
+for (const isPageOpen of [true, false])
+  test(`dashboard: a login check is no outage, unlike a leaf node named like one (page open: ${isPageOpen})`, async (t) => {
+    const hub = await start(t, { leafnodes: { port: -1 } });
+    if (isPageOpen) await view(hub, "status");
+    const events = hub.events();
+    const remotes = [{ url: hub.leafUrl }];
+    const leaf = await start(t, { serverName: "smoke-check", leafnodes: { remotes } });
+    await leaf.ready({ links: true });
+    const loaded = loadConfigText(nodeHost(), `leafnodes { remotes: [{ url: "${hub.leafUrl}" }] }`);
+    const inspection = { isComplete: () => true, inspect: () => {} };
+    for (const remote of loaded.options.leafnodes.remotes)
+      equal((await new TrialLogin(loaded).run(remote, inspection)).outcome, "accepted");
+    await leaf.stop();
+    const ended = [];
+    for await (const event of events)
+      if (event.type === "link.down" && ended.push(event.connection.isCheck) === 2) break;
+    deepEqual(new Set(ended), new Set([true, undefined]));
+    const { rows } = await view(hub, "events");
+    const textsOf = (level: string) =>
+      rows.filter((row) => row.level === level).map((row) => row.text);
+    match(textsOf("down").join("\n"), /^The link to \S+ \S+ \S+ went down: .*$/);
+    match(textsOf("off").join("\n"), /^A login check from 127\.0\.0\.1 .*$/);
+    equal(textsOf("up").length, Number(isPageOpen));
+  });
+
 test("dashboard: routes and gateways are links, also those that are down", async (t) => {
   const [closed] = await reservePorts(1);
   const listen = { host: "127.0.0.1", port: -1 };
@@ -280,6 +308,29 @@ test("dashboard: explain mentions a mapping only if it matches the subject", asy
   const server = await start(t, { mappings: { "old.*": "new.{{wildcard(1)}}" } });
   deepEqual((await view(server, "explain", "subject=other")).notes, []);
   match((await view(server, "explain", "subject=old.a")).notes.join(), /mapping of "old\.\*"/);
+});
+
+test("dashboard: explain names a topic's subject, and keeps the verdict of the literal one", async (t) => {
+  const { hub, leaf } = await hubAndLeaf(t, { mqtt: true });
+  for (const subject of ["tank.>", "pump/1"]) hub.subscribe(subject, () => {});
+  for (const interest of ["tank.level", "pump/1"]) await leaf.ready({ interest, ...PATIENT });
+  for (const [subject, crossing, meant] of [
+    ["tank/level", 0, "tank.level"],
+    ["/tank/v1.2", 0, "/.tank.v1//2"],
+    ["pump/1", 1, "pump.1"],
+    ["tank.level", 1, undefined],
+    ["tank.v1//2", 1, undefined],
+  ] as const) {
+    const found = await view(leaf, "explain", `subject=${subject}`);
+    deepEqual(
+      [found.crossing, /its subject "(.*)"/.exec(found.notes.join())?.[1]],
+      [crossing, meant],
+    );
+  }
+  const spaced = await fetch(`${leaf.monitoringUrl}/explainz?subject=big%20tank/level`);
+  equal(spaced.status, 400);
+  match(await spaced.text(), /big\/%20tank\.level/);
+  ok(!hub.explain("tank/level").notes.join().includes("MQTT"));
 });
 
 test("dashboard: the topology covers servers two links away on the system account", async (t) => {

@@ -33,10 +33,6 @@ function indexOf(entries: Entries): EntryIndex {
 export const provenUser = ({ user }: Link): string =>
   /^\w+:(.*)$/s.exec(user?.identity ?? "")?.[1] ?? "";
 
-/** To read its permissions, a Frond 0.1 leaf node opens a second link with this server ID. */
-export const isPermissionCheck = ({ leaf }: Link): boolean =>
-  leaf?.remoteId.endsWith("-check") === true;
-
 /** What `{{name()}}` stands for, or "" if the login has no name. */
 export function authenticatedName(link: Link): string {
   const proven = provenUser(link);

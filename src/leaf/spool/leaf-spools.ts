@@ -6,7 +6,7 @@ import type { LeafSpoolOptions } from "../../config/index.ts";
 import { friendlyBytes, type Link, messageOf, NAME_RULE, quoteText } from "../../core/index.ts";
 import { deviceFolderName, SharedLimit, type SpoolOwner } from "../../spool/index.ts";
 import { StorageError } from "../../storage/index.ts";
-import { authenticatedName, explicitEntries, isPermissionCheck } from "./leaf-entries.ts";
+import { authenticatedName, explicitEntries } from "./leaf-entries.ts";
 import type { LinkSpool } from "./link-spool.ts";
 import type { SpoolServer } from "./slot.ts";
 import { contentOf, type KnownSpool, type SpoolStore, type UnownedFolder } from "./store.ts";
@@ -122,7 +122,7 @@ export class LeafSpools {
   /** The spool of an incoming link. A template makes it if the device has none yet. */
   find(link: Link): LinkSpool | null {
     // It would take the spool from the device's real link.
-    if (isPermissionCheck(link)) return null;
+    if (link.leaf?.isCheck === true) return null;
     const account = link.account.name;
     const explicit = explicitEntries(this.#server.options.leafnodes.spools, link);
     for (const entry of explicit) {

@@ -10,7 +10,6 @@ import {
   qualifiedName,
   type RosterView,
 } from "../../monitoring/index.ts";
-import { isPermissionCheck } from "../../leaf/spool/leaf-entries.ts";
 import { deviceName, isSameLogin, loginOf, RosterEntry } from "./entry.ts";
 import { KnownMembers } from "./known-members.ts";
 
@@ -96,7 +95,7 @@ export class Roster implements RosterView {
   linkUp(link: Link, isBrowser: boolean): void {
     // A repeated CONNECT can change the link's name and account.
     this.linkClosed(link, "Client Closed");
-    if (isPermissionCheck(link)) return;
+    if (link.leaf?.isCheck === true) return;
     const account = link.account.name;
     const announced = isBrowser ? "" : deviceName(link);
     const name = announced && this.#listedName(link, announced);

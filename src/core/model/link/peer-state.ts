@@ -12,6 +12,14 @@ export abstract class PeerState {
   /** The mode to show for a peer that sent CONNECT without an INFO before it. */
   assumedCompression: CompressionMode = "not supported";
 
+  /**
+   * The link only tests a login, as `install`, `doctor` and a pushed change do. Frond 0.1 reads its
+   * permissions that way. The ID tells, because a real server's name may end like this too.
+   */
+  get isCheck(): boolean {
+    return this.remoteId.endsWith("-check");
+  }
+
   get compression(): CompressionMode {
     return this.agreedCompression ?? this.assumedCompression;
   }

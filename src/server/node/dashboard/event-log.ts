@@ -28,6 +28,7 @@ export class EventLog {
   }
 
   addEvent(event: ServerEvent): void {
+    if (event.type === "link.up" && event.connection.isCheck === true) return;
     this.add(event.at, ...describe(event));
   }
 }
@@ -41,6 +42,9 @@ function describe(event: ServerEvent): [Topic, Level, string] {
     case "link.up":
       return ["link", "up", `${who(event)} came up`];
     case "link.down":
+      // After a push, every device checks its login. That must not evict the events of real links.
+      if (event.connection.isCheck === true)
+        return ["client", "off", `${who(event)} ended: ${event.reason}`];
       return ["link", "down", `${who(event)} went down: ${event.reason}`];
     case "denied": {
       const verb = { publish: "publish to", deliver: "receive", subscribe: "subscribe to" };
@@ -70,7 +74,8 @@ function describe(event: ServerEvent): [Topic, Level, string] {
 }
 
 function who({ connection }: { readonly connection: EventConnection }): string {
-  const { kind, name, id, address, account } = connection;
+  const { kind, name, id, address, account, isCheck } = connection;
+  if (isCheck === true) return `A login check from ${address} (account ${account})`;
   const label = kind === "leaf" ? `The link to ${name || address}` : `Client ${name || id}`;
   return `${label} (account ${account})`;
 }

@@ -85,9 +85,9 @@ export class Recording {
 
   /** Lists the connections that closed shortly before the recording began. */
   *#recallClosed({ closed, now }: MonitorState): Task {
-    yield* gather(closed.entries, ({ kind, cid, name, account, ip, stop, reason }) => {
+    yield* gather(closed.entries, ({ kind, cid, name, account, ip, stop, reason, isCheck }) => {
       if (stop === null || now - stop > HISTORY) return;
-      const connection = { id: cid, name, account, address: ip, user: "" };
+      const connection = { id: cid, name, account, address: ip, user: "", isCheck };
       const facts = { at: date(stop), reason: reason ?? "" };
       this.events.addEvent(
         kind === "Leafnode"
