@@ -109,7 +109,7 @@ test("a healthy, untidy site", async (t) => {
   });
 
   await t.test("gets no advice to switch a lamp twice", async () => {
-    for (const [id, flag, isAdvised] of [
+    for (const [id, flag, needsAnswer] of [
       ["toggle", "--no-answer", false],
       ["ask", "", true],
     ] as const) {
@@ -118,7 +118,8 @@ test("a healthy, untidy site", async (t) => {
         const shown = site.shell(`${FLEET} result ${id}`).text;
         return shown.includes("1 queued") && shown;
       });
-      equal(text.includes("--no-answer"), isAdvised, text);
+      equal(text.includes("waits for a program"), needsAnswer, text);
+      equal(text.includes("--no-answer"), false, text);
     }
   });
 

@@ -34,8 +34,10 @@ const MAX_SHOWN = 200;
 const PROGRESS_INTERVAL = 500;
 /** A wait that lasts this long gets advice. */
 const ADVICE_DELAY = 2000;
-const NO_ANSWER_ADVICE =
-  "A queued request waits for a program to subscribe and answer. A program that never answers, such as Tasmota, needs --no-answer, and may already have acted on this request";
+/** It suggests no repeat, because a program may be at work on the request, or may get both later. */
+const QUEUED_NOTE =
+  "A queued request waits for a program to subscribe and answer, and that program may already have it. For programs that never answer, see docs/fleet-reference.md#sending-and-cancelling";
+const MAX_NAMED_DEVICES = 5;
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export interface ResultFlags {
@@ -78,8 +80,19 @@ function adviceFor(rows: readonly RequestRow[]): string[] {
     needs_answer === true && hint === undefined && !subject.endsWith(CONFIG_SUBJECT);
   return [
     topicAdvice(open[0]?.subject ?? "") ?? [],
-    open.some(isUnexplained) ? NO_ANSWER_ADVICE : [],
+    open.some(isUnexplained) ? QUEUED_NOTE : [],
   ].flat();
+}
+
+/** A device's hint suggests a repeat, which is safe only for the devices that have given it. */
+function hintFor(rows: readonly RequestRow[]): string[] {
+  const hint = rows.find((row) => row.hint !== undefined)?.hint;
+  if (hint === undefined) return [];
+  const names = rows.filter((row) => row.hint === hint).map(({ name }) => name);
+  if (names.length === rows.length) return [`The request is queued, because ${hint}`];
+  const more = names.splice(MAX_NAMED_DEVICES).length;
+  const rest = more > 0 ? ` and the ${commas(more)} others that "frond fleet result" marks` : "";
+  return [`The request is queued, because ${hint}, but only to ${names.join(", ")}${rest}`];
 }
 
 /** Standard input is read only on request, because a `while read` loop would lose its lines. */
@@ -168,9 +181,7 @@ export async function waitFor(
   const onProgress = (rows: RequestRow[]): void => {
     fleet.api.onProgress = undefined;
     const reason = rows.find(({ state }) => state === "unknown")?.error;
-    advice = adviceFor(rows);
-    const hint = rows.find((row) => row.hint !== undefined)?.hint;
-    if (hint !== undefined) advice.push(`The request is queued, because ${hint}`);
+    advice = [...adviceFor(rows), ...hintFor(rows)];
     line = printable(`Request ${id}: ${requestSummary(rows)}${reason ? ` (${reason})` : ""}`);
   };
   const timer = setInterval(() => {
