@@ -27,6 +27,8 @@ test(
       store: { id: "4f1c" },
       problems: [{ code: "queue_full", text: "has a full queue" }],
     });
+    const change = JSON.stringify({ serial: 7, config: "# a long file\n".repeat(1000) });
+    await o.fleet.request("b", "frond.config", change, { id: "config-7" });
     await o.publish("commands.all.stop");
     const args = [
       "--no-context",
@@ -54,6 +56,11 @@ test(
         .getByRole("link", { name: /^(b|shut)$/ })
         .waitFor();
       await page.getByText(text).waitFor();
+      if (link === "b") {
+        equal(await page.getByText("# a long file").isVisible(), false);
+        await page.getByText("Configuration, serial 7").click();
+        equal(await page.getByText("# a long file").isVisible(), true);
+      }
       if (link === "shut") {
         match(await page.getByText(text).innerText(), /x\nsecond line$/);
         equal(await page.getByText("close", { exact: true }).count(), 3);

@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
+import { connectAsync } from "mqtt";
 import { namesInFile } from "../../src/cli/frond/text/names.ts";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { FleetManager } from "../../src/office/manager/index.ts";
@@ -47,12 +48,13 @@ async function office(t: TestContext, limits: object = {}) {
   const login = (user: string) => ["-s", hub.clientUrl, "--user", user, "--password", "p", "fleet"];
   const fleet = (...args: string[]) => desk.run([...login("office"), ...args]);
   const js = await Client.of(t, hub, { user: "office", pass: "p" });
-  const device = async (user: string) => {
+  let devices = 0;
+  const device = async (user: string, options: object = {}) => {
     const remotes = [
       { url: hub.leafUrl, user, password: "p", fleet: { store: "memory" as const } },
     ];
-    const { server } = await start(t, { port: -1, leafnodes: { remotes } });
-    await js.holds("FLEET_STATUS", 1);
+    const { server } = await start(t, { port: -1, leafnodes: { remotes }, ...options });
+    await js.holds("FLEET_STATUS", ++devices);
     return server;
   };
   return { hub, desk, login, fleet, js, device };
@@ -154,6 +156,22 @@ slowTest(
   },
 );
 
+slowTest("--no-answer is suggested only for a device that reports the need", async (t) => {
+  const { fleet, device, desk, login } = await office(t);
+  await fleet("init", "a", "b");
+  (await device("a")).subscribe("commands.a.>", () => {});
+  const site = await device("b", { mqtt: true });
+  const lamp = await connectAsync(site.mqttUrl, { protocolVersion: 4, reconnectPeriod: 0 });
+  t.after(() => lamp.endAsync(true));
+  await lamp.subscribeAsync("commands/b/lamp", { qos: 0 });
+
+  const slow = desk.start([...login("office"), "request", "*", "update", "", "--id", "slow"]);
+  await slow.says("waits for a program");
+  doesNotMatch(slow.err + (await fleet("result", "slow")).err, /--no-answer/);
+  const mixed = desk.start([...login("office"), "request", "*", "lamp", "ON"]);
+  await mixed.says("with --no-answer, but only to b\n");
+});
+
 slowTest("serve gives the device list and metrics on 127.0.0.1", async (t) => {
   const { hub, fleet, device, desk, login } = await office(t);
   await fleet("init", "a", "b");
@@ -189,7 +207,7 @@ slowTest(
     const { code, out, err } = await fleet();
     equal(code, 0);
     match(err, /warning: The hub has stopped uncleanly\. Messages may be missing/);
-    match(err, /^READINGS holds 0\.0 days/m);
+    match(err, /^READINGS holds (less than a minute|\d+ minutes?) of readings/m);
     match(out, /\na .*\n$/);
     const serving = desk.start([...login("office"), "serve", "--port", "0", "--timeout", "10s"]);
     await serving.says("/metrics");

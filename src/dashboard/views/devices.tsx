@@ -14,7 +14,7 @@ const COLUMNS: readonly Column<DeviceRow>[] = [
     look: "wide",
     sort: "name",
     cell: ({ name, ip, version }) => (
-      <Pair below={[ip, version && `v${version}`].filter(Boolean).join(" · ")}>
+      <Pair below={[ip, version && `NATS version ${version}`].filter(Boolean).join(" · ")}>
         <b>{name}</b>
       </Pair>
     ),

@@ -1,5 +1,6 @@
 /** The requests on the pages of `frond fleet serve`: all of them, those of one ID, and those of one device. */
 import type { VNode } from "preact";
+import { CONFIG_SUBJECT } from "../../fleet/contract/change.ts";
 import type { Problem } from "../../fleet/contract/problems.ts";
 import {
   markOf,
@@ -99,6 +100,32 @@ const content = (text: string | null | undefined, fullSize: number | undefined):
     </Pair>
   );
 
+/** A longer payload is folded. */
+const [MAX_PAYLOAD_LENGTH, MAX_PAYLOAD_LINES] = [200, 4];
+const PREVIEW_LENGTH = 40;
+
+function payloadOf({ payload, payload_truncated, subject = "" }: RequestPageRow): VNode | string {
+  if (payload === undefined) return "No longer stored";
+  const whole = content(payload, payload_truncated);
+  if (payload.length <= MAX_PAYLOAD_LENGTH && payload.split("\n").length <= MAX_PAYLOAD_LINES)
+    return whole;
+  // The page gets only the start of a large change, which is then no valid JSON.
+  const serial =
+    `.${subject}`.endsWith(`.${CONFIG_SUBJECT}`) && /"serial":(\d+)/.exec(payload)?.[1];
+  return (
+    <details>
+      <summary>
+        {serial ? (
+          `Configuration, serial ${serial}`
+        ) : (
+          <code>{payload.slice(0, PREVIEW_LENGTH)}…</code>
+        )}
+      </summary>
+      {whole}
+    </details>
+  );
+}
+
 const OUTCOME: readonly Column<RequestPageRow>[] = [
   {
     title: "State",
@@ -109,12 +136,7 @@ const OUTCOME: readonly Column<RequestPageRow>[] = [
       </State>
     ),
   },
-  {
-    title: "Payload",
-    look: "wide",
-    cell: ({ payload, payload_truncated }) =>
-      payload === undefined ? "No longer stored" : content(payload, payload_truncated),
-  },
+  { title: "Payload", look: "wide", cell: payloadOf },
   { title: "Answer", look: "wide", cell: ({ answer, truncated }) => content(answer, truncated) },
   SENT,
   { title: "Finished", cell: ({ finished }) => dateText(finished) },

@@ -71,12 +71,20 @@ export interface Retention {
   readonly max_age?: number;
 }
 
-export function retentionText({ span, expected, max_age }: Retention): string {
-  const days = (seconds: number): string => (seconds / 86_400).toFixed(1);
-  const held = `READINGS holds ${days(span)} days of readings`;
+/** In days, unless that would round to 0.0. */
+function periodText(seconds: number): string {
+  const [days, minutes] = [(seconds / 86_400).toFixed(1), Math.floor(seconds / 60)];
+  if (days !== "0.0") return `${days} days`;
+  return minutes < 1 ? "less than a minute" : `${minutes} minute${minutes === 1 ? "" : "s"}`;
+}
+
+export function retentionText({ span, expected, max_age = 0 }: Retention): string {
+  const held = `READINGS holds ${periodText(span)} of readings`;
   if (expected === undefined) return held;
-  const planned = max_age !== undefined && expected < max_age ? `, not ${days(max_age)}` : "";
-  return `${held}, and at this rate keeps ${days(expected)} days${planned}`;
+  const [kept, limit] = [periodText(expected), periodText(max_age)];
+  const planned = kept.endsWith(" days") ? limit.replace(" days", "") : limit;
+  const shortfall = expected < max_age && kept !== limit ? `, not ${planned}` : "";
+  return `${held}, and at this rate keeps ${kept}${shortfall}`;
 }
 
 export type StateCounts = Record<StreamDevice["state"], number>;

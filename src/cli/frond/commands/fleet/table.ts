@@ -47,5 +47,9 @@ export function renderFleet(report: FleetzReport, devices: readonly DeviceEntry[
     }),
     state: stateText(deviceStatus(device, now)),
   }));
-  return [title, ...aligned([...columns.map(([heading]) => heading), "STATE"], rows)].join("\n");
+  // Scripts find a column by its heading, so only a terminal gets the longer one.
+  const headings = columns.map(([heading]) =>
+    heading === "VERSION" && process.stdout.isTTY ? "NATS VERSION" : heading,
+  );
+  return [title, ...aligned([...headings, "STATE"], rows)].join("\n");
 }
