@@ -12,7 +12,7 @@ import { ServerSpoolHost } from "../leaf/spool/host.ts";
 import type { LinkSpool } from "../leaf/spool/link-spool.ts";
 import type { LockedDisk, SpoolServer, SpoolSlot } from "../leaf/spool/slot.ts";
 import { assign, copyOldest, readFolders, type SpoolOwner, SpoolQueue } from "../spool/index.ts";
-import { StorageError } from "../storage/index.ts";
+import { isItemFault, SetupError, StorageError } from "../storage/index.ts";
 import { openIndexedDisk, storageError } from "./indexed-disk.ts";
 import { hasLocks, lock, lockFirstFree, type Unlock } from "./locks.ts";
 
@@ -47,8 +47,17 @@ export class TabStore {
     this.#base = `frond:${directory}`;
   }
 
-  /** Opens the first database that no other tab has. Rejects with a `StorageError`. */
-  async open(): Promise<LockedDisk> {
+  /**
+   * Opens the first database that no other tab has. Rejects with a `StorageError` that stops the start,
+   * because a page cannot tell damage from storage that is denied.
+   */
+  open(): Promise<LockedDisk> {
+    return this.#open().catch((error: unknown) => {
+      throw isItemFault(error) ? new SetupError(messageOf(error)) : error;
+    });
+  }
+
+  async #open(): Promise<LockedDisk> {
     if (!("indexedDB" in globalThis && hasLocks())) {
       const text = "a persistent spool needs IndexedDB and a page on https or localhost";
       throw new StorageError("io", `${text}; use store: "memory" here`);

@@ -169,9 +169,11 @@ export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): Lin
   const discarded = Object.values(("state" in entry && entry.fleet?.discarded) || {});
   const commands = discarded.reduce((sum, count) => sum + count, 0);
   const isAtRisk = spool !== null && (spool.discardsIn ?? Infinity) < WARNING_TIME;
+  const queueError = ("state" in entry && entry.fleet?.error) || "";
   const sentences = [
     spool?.alarm,
     connection,
+    !connection.includes(queueError) && `The device cannot store commands: ${queueError}`,
     "state" in entry && entry.fleet?.wait,
     ...(spool === null ? [] : spoolSentences(spool, isUp)),
     dropped > 0 && `The link has dropped ${messages(dropped)}`,

@@ -73,6 +73,8 @@ export interface RemoteEntry extends EntryBase {
   readonly silent_since?: string;
   readonly fleet?: {
     readonly problem?: string;
+    /** Why the command queue cannot be written. */
+    readonly error?: string;
     /** Why the readings do not leave yet, as a sentence. This is no fault. */
     readonly wait?: string;
     readonly discarded?: Readonly<Record<string, number>>;

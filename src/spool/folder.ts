@@ -1,10 +1,12 @@
 /** The folders of a spool directory. Each holds one log, and a file that says whose it is. */
-import { parseJson, sha256, utf8Bytes } from "../core/index.ts";
+import { errorOf, parseJson, sha256, utf8Bytes } from "../core/index.ts";
 import {
   type Disk,
   folderName,
+  isBadSector,
   isFolderName,
-  readHint,
+  isItemFault,
+  readFile,
   replaceFile,
   type Steps,
   StorageError,
@@ -40,19 +42,29 @@ export interface FolderEntry {
   readonly folder: string;
   /** Null if the file is missing or damaged. */
   readonly owner: SpoolOwner | null;
+  /** Why the file could not be read. It may be intact, so nothing is known about the folder. */
+  readonly fault?: Error;
 }
 
-/** Throws a `StorageError` if the directory cannot be read or has a newer format. */
+/** Throws if the directory cannot be listed, or a folder is forbidden or has a newer format. */
 export function readFolders(disk: Disk, isWanted = (_folder: string) => true): FolderEntry[] {
   const folders = disk
     .list("")
     .filter((name) => isFolderName(name) && isWanted(name))
     .sort();
-  return folders.map((folder) => ({ folder, owner: readOwner(disk, `${folder}/${OWNER_FILE}`) }));
+  return folders.map((folder) => {
+    try {
+      return { folder, owner: readOwner(disk, `${folder}/${OWNER_FILE}`) };
+    } catch (error) {
+      if (isBadSector(error)) return { folder, owner: null };
+      if (!isItemFault(error)) throw error;
+      return { folder, owner: null, fault: errorOf(error) };
+    }
+  });
 }
 
 function readOwner(disk: Disk, path: string): SpoolOwner | null {
-  const parsed = parseJson(textOf(readHint(disk, path) ?? new Uint8Array(0)));
+  const parsed = parseJson(textOf(readFile(disk, path) ?? new Uint8Array(0)));
   if (!parsed.ok || typeof parsed.value !== "object" || parsed.value === null) return null;
   const fields = parsed.value as Record<string, unknown>;
   const { version, server, account, kind, peers, login, removed } = fields;
@@ -113,6 +125,12 @@ export function newFolderName(owner: SpoolOwner, isTaken: (folder: string) => bo
     const folder = folderName(`${name}${login}${number === 1 ? "" : `_${number}`}`);
     if (!isTaken(folder)) return folder;
   }
+}
+
+/** Whether a folder's name fits a remote of this owner's account. The remote may have had other URLs then. */
+export function mayBeOfRemote(folder: string, { account }: SpoolOwner): boolean {
+  const prefix = `${account}_`.replace(/[^\w-]/g, "_").slice(0, 64);
+  return folder.startsWith(prefix) && !/^(user|leaf)_/.test(folder.slice(prefix.length));
 }
 
 /** Two bytes of a hash tell logins apart, and are too few to reveal a secret. */

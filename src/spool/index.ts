@@ -6,6 +6,7 @@ export {
   deviceFolderName,
   type FolderEntry,
   loginChecksum,
+  mayBeOfRemote,
   newFolderName,
   OWNER_FILE,
   ownerBytes,

@@ -1,6 +1,6 @@
 /** The file through which `frond spool purge` asks a running server to purge a subject. */
 import { isValidSubject, utf8ToLatin1 } from "../core/index.ts";
-import { readFile, StorageError, textOf } from "../storage/index.ts";
+import { isItemFault, readFile, StorageError, textOf } from "../storage/index.ts";
 import { PURGE_FILE } from "./folder.ts";
 import type { QueuePlace, SpoolHost, SpoolQueue } from "./queue.ts";
 
@@ -9,14 +9,18 @@ export class PurgeRequest {
   readonly #place: QueuePlace;
   readonly #path: string;
   /** The file has been handled, or is from an earlier run, and still awaits its removal. */
-  #isStale: boolean;
+  #isStale = true;
 
   constructor(host: SpoolHost, place: QueuePlace) {
     this.#host = host;
     this.#place = place;
     this.#path = `${place.folder}/${PURGE_FILE}`;
-    this.#isStale = place.disk.size(this.#path) >= 0;
-    if (this.#isStale) this.#remove();
+    try {
+      this.#isStale = place.disk.size(this.#path) >= 0;
+      if (this.#isStale) this.#remove();
+    } catch (error) {
+      if (!isItemFault(error)) throw error;
+    }
   }
 
   /** Carries out a new request, and removes its file when the purge is on the disk. */

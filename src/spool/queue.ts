@@ -89,22 +89,27 @@ export class SpoolQueue {
       isQueue: true,
       vitalNotes: [DATES_NOTE, TIMES_NOTE],
     });
-    this.#recount();
-    this.#emptyAt = this.count === 0 ? this.log.lastSeq : -1;
-    const newest = this.log.index.previous(this.log.lastSeq);
-    const record = this.#record;
-    const hasNewest = this.read(newest, record);
-    this.recoveredSize = hasNewest ? FRAME_HEADER_BYTES + record.end - record.start : 0;
-    this.#clock = new LogClock(this.log, host, {
-      newest: hasNewest ? record : null,
-      shift: Number(this.log.getNote(LEGACY_CLOCK_NOTE)) || 0,
-      changed: (jump) => this.#clockJumped(jump),
-    });
-    const { jumpAtStart } = this.#clock;
-    if (jumpAtStart !== 0) this.#clockJumped(jumpAtStart);
-    this.#lastDate = jumpAtStart < 0 ? host.date() - jumpAtStart : 0;
-    // The clock's note must precede the records that depend on it.
-    this.log.flush();
+    try {
+      this.#recount();
+      this.#emptyAt = this.count === 0 ? this.log.lastSeq : -1;
+      const newest = this.log.index.previous(this.log.lastSeq);
+      const record = this.#record;
+      const hasNewest = this.read(newest, record);
+      this.recoveredSize = hasNewest ? FRAME_HEADER_BYTES + record.end - record.start : 0;
+      this.#clock = new LogClock(this.log, host, {
+        newest: hasNewest ? record : null,
+        shift: Number(this.log.getNote(LEGACY_CLOCK_NOTE)) || 0,
+        changed: (jump) => this.#clockJumped(jump),
+      });
+      const { jumpAtStart } = this.#clock;
+      if (jumpAtStart !== 0) this.#clockJumped(jumpAtStart);
+      this.#lastDate = jumpAtStart < 0 ? host.date() - jumpAtStart : 0;
+      // The clock's note must precede the records that depend on it.
+      this.log.flush();
+    } catch (error) {
+      this.log.abandon(() => {});
+      throw error;
+    }
   }
 
   /** The queue has been empty since it was opened, so a sync would protect no message. */

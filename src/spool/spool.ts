@@ -94,16 +94,21 @@ export class Spool implements SenderOwner, HubOwner {
     this.settings = settings;
     this.prefix = new Prefix(settings.prefix ?? "");
     this.queue = new SpoolQueue(host, place);
-    this.#syncs = new SyncSchedule(this.queue);
-    this.#outlook = new Outlook(this.queue);
-    this.stored = new StoredSubjects(this.queue.log);
-    this.budget = new Budget(host.now());
-    this.index = this.#newIndex();
-    this.#switchTimes();
-    this.#lastSize = this.queue.recoveredSize;
-    this.#warnings = new Warnings(host, place.label);
-    this.#purgeRequest = new PurgeRequest(host, place);
-    this.#applyLimits();
+    try {
+      this.#syncs = new SyncSchedule(this.queue);
+      this.#outlook = new Outlook(this.queue);
+      this.stored = new StoredSubjects(this.queue.log);
+      this.budget = new Budget(host.now());
+      this.index = this.#newIndex();
+      this.#switchTimes();
+      this.#lastSize = this.queue.recoveredSize;
+      this.#warnings = new Warnings(host, place.label);
+      this.#purgeRequest = new PurgeRequest(host, place);
+      this.#applyLimits();
+    } catch (error) {
+      this.queue.log.abandon(() => {});
+      throw error;
+    }
   }
 
   get state(): SpoolState {

@@ -22,6 +22,32 @@ export class StorageError extends Error {
   }
 }
 
+/** The device has failed to open a file. That says nothing about the file's sectors. */
+export class UnopenedFile extends StorageError {
+  constructor(message: string) {
+    super("unreadable", message);
+  }
+}
+
+export const isBadSector = (error: unknown): error is StorageError =>
+  isUnreadable(error) && !(error instanceof UnopenedFile);
+
+/** The place is set up wrongly, as with a missing permission or mount. Its files may be intact. */
+export class SetupError extends StorageError {
+  constructor(message: string) {
+    super("io", message);
+  }
+}
+
+/**
+ * Whether a failure to open an item is an I/O error or an unexpected exception. Such a fault stays
+ * with its item. The others concern the whole server: a lock, a newer format, the key, the setup, or
+ * a lack of space or descriptors.
+ */
+export const isItemFault = (error: unknown): boolean =>
+  !(error instanceof StorageError) ||
+  (!(error instanceof SetupError) && (error.code === "io" || error.code === "unreadable"));
+
 /** What the waiters of an operation receive when an unexpected exception has ended it. */
 export const internalFailure = (error: unknown): StorageError =>
   new StorageError("io", `internal error: ${messageOf(error)}`);

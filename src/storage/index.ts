@@ -3,12 +3,16 @@ export { ByteReader, ByteWriter, Copier, MalformedError, textOf, viewOf } from "
 export { openDataKey } from "./data-key.ts";
 export {
   isUntried,
+  isBadSector,
+  isItemFault,
   onDiskFailure,
+  SetupError,
   StorageError,
   type Completion,
   type Disk,
   type ReadCompletion,
   type StorageHost,
+  UnopenedFile,
 } from "./disk.ts";
 export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts";
 export { Log } from "./log.ts";
@@ -16,6 +20,7 @@ export { DATES_NOTE, EARLIEST_DATE, LogClock, type DatedRecords } from "./log-cl
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";
 export { MemoryDisk } from "./memory/memory-disk.ts";
+export { StandInDisk } from "./memory/stand-in-disk.ts";
 export { folderName, isFolderName, nameOfFolder } from "./folder-names.ts";
 export type { Cipher, Encryption } from "./pack.ts";
 export type { Wake } from "./read/read-queue.ts";

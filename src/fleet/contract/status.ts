@@ -48,6 +48,8 @@ const STORE = struct("store", {
   /** The oldest requests whose result the hub has not acknowledged, and the number of further ones. */
   open: json.listOf(int),
   more_open: int,
+  /** The device could not open its queue. The other members describe an empty one that took its place. */
+  stand_in: json.bool,
 });
 
 /** Durations and dates are in seconds. */

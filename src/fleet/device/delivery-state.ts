@@ -2,8 +2,8 @@
 import { type Millis, nextState, type StateTable } from "../../core/index.ts";
 import type { Delivery } from "./delivery.ts";
 
-type State = "none" | "arriving" | "storing" | "stored" | "postponed" | "acknowledged";
-type Event = "arrive" | "receive" | "sync" | "fail" | "postpone" | "acknowledge";
+type State = "none" | "arriving" | "storing" | "unstored" | "stored" | "postponed" | "acknowledged";
+type Event = "arrive" | "receive" | "sync" | "fail" | "finish" | "postpone" | "acknowledge";
 
 /** The consumer can send at any time, for example after a change of its leader. */
 const SENDS = { arrive: "arriving", receive: "storing" } as const;
@@ -12,8 +12,10 @@ const DELIVERY_STATES: StateTable<State, Event> = {
   none: SENDS,
   /** Its payload is still on the line. */
   arriving: SENDS,
-  /** It is in the queue, but not yet synced. If that fails, the consumer repeats it. */
-  storing: { ...SENDS, sync: "stored", fail: "none" },
+  /** It is in the queue, but not yet synced. */
+  storing: { ...SENDS, sync: "stored", fail: "unstored" },
+  /** The sync has failed. The consumer repeats it until a program has finished it. */
+  unstored: { ...SENDS, finish: "stored" },
   stored: { ...SENDS, postpone: "postponed", acknowledge: "acknowledged" },
   /** The queue is full. The missing acknowledgement keeps further commands at the hub. */
   postponed: { ...SENDS, postpone: "postponed", acknowledge: "acknowledged" },

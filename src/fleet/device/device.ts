@@ -8,6 +8,7 @@ import type { Content } from "./headers.ts";
 import { HeldDelivery } from "./held-delivery.ts";
 import type { DeviceHost } from "./host.ts";
 import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
+import { StandInGuard } from "./other-stores.ts";
 import { Problems } from "./problems.ts";
 import { type Command, CommandQueue, type QueueSettings } from "./queue.ts";
 import type { HubTime } from "./receipt-timer.ts";
@@ -38,6 +39,7 @@ export class Device implements HubLinkOwner {
   readonly sizes: SizeLimit;
   hub: HubLink | null = null;
   readonly #held: HeldDelivery;
+  readonly #guard: StandInGuard | null;
   readonly #dispatcher: Dispatcher;
   readonly #reporter: Reporter;
   readonly #problems: Problems;
@@ -64,6 +66,7 @@ export class Device implements HubLinkOwner {
     this.host = host;
     const queue = (this.queue = new CommandQueue(host, disk, host.name));
     this.#mayExtendWait = !disk.isVolatile && !queue.missedReceipt;
+    this.#guard = queue.isStandIn ? new StandInGuard() : null;
     this.sizes = new SizeLimit(host);
     this.#held = new HeldDelivery(queue, host.now());
     this.#dispatcher = new Dispatcher(host, queue);
@@ -156,6 +159,7 @@ export class Device implements HubLinkOwner {
     const { queue } = this;
     const { last_seq: lastSeq, complete_after: completeAfter, rewound_at: rewoundAt } = queue.state;
     this.#problems.hasSeenOversize = false;
+    if (this.#guard?.admits(delivery) === false) return done(false);
     const command = queue.add(delivery, content);
     if (command !== null) queue.clock.arrived(command);
     // Without this status, the manager could not tell which store has the request.
@@ -172,11 +176,11 @@ export class Device implements HubLinkOwner {
       if (command.ttl > 0 || queue.clock.needsRecheck() || !this.#dispatcher.hasHandler(command))
         this.#askForTime();
     }
-    // A command that its subscriber has read is safe, even if the disk fails.
-    queue.sync((error) => done(error === null || queue.commands.size + queue.results.size === 0));
+    queue.sync((error) => done(error === null));
   }
 
   setHubTime(hubTime: number, maxAge: Millis | null): void {
+    this.#guard?.told(hubTime);
     if (!this.host.needsHubTime()) this.#mayExtendWait = this.queue.missedReceipt = false;
     // Only unanswered requests lengthen the pauses, because a link can outlast many corrections.
     if (this.queue.clock.needsRecheck()) this.#timeRequests = 0;
@@ -227,6 +231,9 @@ export class Device implements HubLinkOwner {
     if (stop === "closed") return;
     this.#dispatcher.run();
     if (queue.results.size > 0) hub?.results.run(this.host.now());
+    // A command that its subscriber has read is safe, even if the disk fails.
+    if (queue.commands.size + queue.results.size === 0 && this.#guard?.isHolding !== true)
+      hub?.finished();
     if (hub?.unacknowledged) this.#held.answer(hub, this.host.now());
     if (stop === null || !this.#dispatcher.isIdle) return;
     // A command on its way must be returned, or the next contact would wait for its `ack_wait`.

@@ -162,7 +162,7 @@ export class HubLink implements Intake {
   /** The device listens, and no delivery is arriving or unacknowledged. */
   get awaitsDelivery(): boolean {
     const { state } = this.#current;
-    return this.#isListening && (state === "none" || state === "acknowledged");
+    return this.#isListening && ["none", "unstored", "acknowledged"].includes(state);
   }
 
   get unacknowledged(): Delivery | null {
@@ -227,6 +227,12 @@ export class HubLink implements Intake {
     const isWanted =
       (!isInsideBlock || arriving !== null) && this.#mayReceive(this.#deliverSubject);
     if (!isWanted || mayResume) this.#listen(isWanted);
+  }
+
+  /** The queue is empty, so a delivery that it could not store may be acknowledged. */
+  finished(): void {
+    const { state, delivery } = this.#current;
+    if (state === "unstored" && delivery !== null) this.#current.enter("finish", delivery);
   }
 
   /** Acknowledges the stored delivery, if there is one. */

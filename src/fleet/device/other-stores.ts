@@ -54,3 +54,27 @@ export function isTakenElsewhere(state: State, delivery: Delivery): boolean {
     isTextSubset(latin1ToUtf8(delivery.subject), pattern),
   );
 }
+
+/**
+ * Keeps a device whose queue could not be opened from taking a command that this queue may hold.
+ * The queue would run that command again after its repair.
+ *
+ * The consumer has one unacknowledged command at a time, so only that one is in doubt. A command is
+ * new if this run has seen its first delivery, or if the hub stored it during this run.
+ */
+export class StandInGuard {
+  /** The last delivery was refused, and must stay unacknowledged at the hub. */
+  isHolding = false;
+  #hasTaken = false;
+  #firstHubTime = Infinity;
+
+  told(hubTime: number): void {
+    this.#firstHubTime = Math.min(this.#firstHubTime, hubTime);
+  }
+
+  admits({ count, time }: Delivery): boolean {
+    this.#hasTaken ||= count === 1 || time > this.#firstHubTime;
+    this.isHolding = !this.#hasTaken;
+    return this.#hasTaken;
+  }
+}

@@ -52,6 +52,11 @@ export function queueStatus(queue: CommandQueue): Pick<Status, "commands" | "sto
     ...(oldest && {
       commands: { msgs: commands.size, oldest_age: Math.floor(clock.ageOf(oldest) / 1000) },
     }),
-    store: { id, ...withoutZeros(numbers), ...(open.length > 0 && { open }) },
+    store: {
+      id,
+      ...withoutZeros(numbers),
+      ...(open.length > 0 && { open }),
+      ...(queue.isStandIn && { stand_in: true }),
+    },
   };
 }

@@ -16,6 +16,7 @@ import {
   type Disk,
   Log,
   RecordView,
+  StandInDisk,
   type StorageHost,
 } from "../../storage/index.ts";
 import { resultSubject } from "../contract/names.ts";
@@ -123,6 +124,8 @@ export class CommandQueue {
   changes = 0;
   /** Tells this store from the device's earlier ones. */
   readonly id: string;
+  /** The device's own queue could not be opened, and may hold commands that this one does not know. */
+  readonly isStandIn: boolean;
   /** The reply subjects of requests derive from it. */
   readonly secret: string;
   settings: QueueSettings = { subjects: [], maxBytes: 0, requestsOnly: false };
@@ -142,6 +145,7 @@ export class CommandQueue {
   constructor(host: QueueHost, disk: Disk, name: string) {
     this.#host = host;
     this.#name = name;
+    this.isStandIn = disk instanceof StandInDisk;
     const settings = { syncInterval: SYNC_INTERVAL, segmentBytes: SEGMENT_BYTES, isQueue: true };
     this.#log = new Log({
       disk,

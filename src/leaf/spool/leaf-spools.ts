@@ -9,7 +9,7 @@ import { StorageError } from "../../storage/index.ts";
 import { authenticatedName, explicitEntries } from "./leaf-entries.ts";
 import type { LinkSpool } from "./link-spool.ts";
 import type { SpoolServer } from "./slot.ts";
-import { contentOf, type KnownSpool, type SpoolStore, type UnownedFolder } from "./store.ts";
+import type { KnownSpool, SpoolStore, UnownedFolder } from "./store.ts";
 import { deviceSpool, Templates } from "./templates.ts";
 import { peersOf, type WantedSpool } from "./wanted.ts";
 
@@ -146,12 +146,13 @@ export class LeafSpools {
     const linked = this.#active.get(deviceKey(account, name));
     if (linked === undefined || linked.wanted.template === null || linked.link !== null) return 0;
     const { count } = linked.spool.queue;
-    const text = `Deleted ${linked.label}: ${contentOf(linked)} are discarded`;
+    const text = `Deleted ${linked.label}: ${this.#host.store.contentOf(linked)} are discarded`;
     this.#server.drive(() => this.#host.deactivate(linked));
     try {
       await this.#host.store.delete(linked);
     } catch (error) {
-      const lost = count - (this.#reopen(linked.wanted)?.spool.queue.count ?? count);
+      const rest = this.#reopen(linked.wanted);
+      const lost = rest && !this.#host.store.hasFailed(rest) ? count - rest.spool.queue.count : 0;
       if (lost <= 0) throw error;
       throw new Error(`${messageOf(error)}; ${lost} messages were discarded`, { cause: error });
     } finally {
@@ -221,7 +222,11 @@ export class LeafSpools {
     try {
       const linked = this.#host.store.create(wanted);
       this.#host.activate(linked, wanted);
-      this.#server.log("notice", "", `Opened ${linked.label}: ${contentOf(linked)}`);
+      this.#server.log(
+        "notice",
+        "",
+        `Opened ${linked.label}: ${this.#host.store.contentOf(linked)}`,
+      );
       return linked;
     } catch (error) {
       if (error instanceof StorageError) return refuse(error.message);

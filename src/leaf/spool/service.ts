@@ -8,7 +8,7 @@ import type { LeafSpools } from "./leaf-spools.ts";
 import { labelOf, LinkSpool, settingsOf } from "./link-spool.ts";
 import { SpoolScheduler } from "./scheduler.ts";
 import type { OpenDisk, SpoolExtras, SpoolServer } from "./slot.ts";
-import { contentOf, type OpenSpool, type Plan, SpoolStore } from "./store.ts";
+import { type OpenSpool, type Plan, SpoolStore } from "./store.ts";
 import type { WantedSpool } from "./wanted.ts";
 
 // Only a server with a spool loads this file, and with it the function.
@@ -78,7 +78,7 @@ export class SpoolService {
       for (const [wanted, linked] of plan) this.#activate(linked, wanted);
       this.leaves?.configured(opened);
       for (const linked of opened.filter(({ wanted }) => wanted.template === null))
-        this.#host.log("notice", `Opened ${linked.label}: ${contentOf(linked)}`);
+        this.#host.log("notice", `Opened ${linked.label}: ${this.#store.contentOf(linked)}`);
       this.#attachAll();
     });
   }

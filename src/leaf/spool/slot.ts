@@ -33,7 +33,10 @@ export interface LockedDisk extends Disk {
   close(): void;
 }
 
-/** Creates and locks a directory. Rejects with an error whose message is fit for the log. */
+/**
+ * Creates and locks a directory. Rejects with an error whose message is fit for the log. Unless that
+ * is an item fault, it stops the start.
+ */
 export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 
 /** What a browser does without: spools for incoming leaf nodes, and following a new directory. */
@@ -83,7 +86,7 @@ export class SpoolSlot extends FeatureSlot {
 
   /**
    * Opens the spools of `options`, calls `apply` to reload the server, and switches to them in the
-   * same turn, so that no message is missed. Rejects, and changes nothing, if one cannot be opened.
+   * same turn, so that no message is missed. Rejects, and changes nothing, if a folder is refused.
    */
   reload(options: SpoolsOptions, apply: () => void): Promise<void> {
     const server = this.#server;

@@ -1,12 +1,11 @@
 /** The open spools of a server and their folders: finds, opens, closes and deletes them. */
-import { friendlyBytes, type Millis } from "../../core/index.ts";
+import { errorOf, friendlyBytes, type Millis } from "../../core/index.ts";
 import {
   assign,
   createOwner,
   deviceFolderName,
   type FolderEntry,
   isSameServer,
-  newFolderName,
   PURGE_FILE,
   readFolders,
   type SpoolOwner,
@@ -15,10 +14,12 @@ import {
 import {
   type Completion,
   type Disk,
+  isItemFault,
   MemoryDisk,
   runSteps,
-  StorageError,
+  StandInDisk,
 } from "../../storage/index.ts";
+import { chooseFolders, ownedOf } from "./folder-choice.ts";
 import { foreignBacklog } from "./foreign-backlog.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { labelOf, type LinkSpool } from "./link-spool.ts";
@@ -29,12 +30,15 @@ const MAX_LOGGED_FOLDERS = 10;
 /** The number of spools whose files are written at the same time. */
 const CONCURRENCY = 16;
 const OWNER_RETRY: Millis = 1000;
+const IN_MEMORY: FolderEntry = { folder: "memory", owner: null };
 
 /** An open spool. Without a disk, it is in memory. */
 interface Entry {
   readonly linked: LinkSpool;
   readonly disk: LockedDisk | null;
   readonly folder: string;
+  /** The folder could not be opened. It stays as it is, and the spool runs on a stand-in. */
+  readonly hasFailed: boolean;
   /** As the spool's folder has it; null if that file is missing. */
   savedOwner: SpoolOwner | null;
   /** The last operation on its files. The next one waits for it. */
@@ -75,6 +79,10 @@ export class SpoolStore {
   readonly #disks = new Map<string, LockedDisk>();
   readonly #entries = new Map<LinkSpool, Entry>();
   readonly #openPaths = new Set<string>();
+  /** Why a directory could not be locked. Its member of `#disks` is a stand-in. */
+  readonly #lockFaults = new WeakMap<LockedDisk, Error>();
+  /** By path, the directories that the last plan could not list, and the folders whose owner it could not read. */
+  readonly #unread = new Map<string, Error>();
   /** The folders that the last plan left without a link. They count once it is committed. */
   #orphans: Unused[] = [];
   /** The new spools whose `spool.json` could not be written yet, as on a full disk. */
@@ -103,8 +111,18 @@ export class SpoolStore {
     for (const directory of new Set(wanted.map((one) => one.directory))) {
       const normal = this.#normal(directory);
       if (normal === "" || this.#disks.has(normal)) continue;
-      this.#disks.set(normal, await this.#openDisk(normal));
+      this.#disks.set(normal, await this.#lockOrStandIn(normal));
     }
+  }
+
+  /** How many messages a spool has, and where, for the log. */
+  contentOf(linked: LinkSpool): string {
+    return contentOf(this.#entries.get(linked) as Entry);
+  }
+
+  /** Whether a spool runs without its folder, which could not be opened. */
+  hasFailed(linked: LinkSpool): boolean {
+    return this.#entries.get(linked)?.hasFailed === true;
   }
 
   /** Finds or opens a spool for each configured one, and for each of `devicesOf`. */
@@ -117,6 +135,7 @@ export class SpoolStore {
       owner: linked.wanted.owner,
       isOpen: true,
     }));
+    this.#unread.clear();
     const closed = new Map([...this.#disks].map(([at, disk]) => [at, this.#closedFolders(disk)]));
     const wanted = [
       ...configured.filter((one) => !one.isTemplate),
@@ -130,6 +149,7 @@ export class SpoolStore {
       const pairs = assign(this.#within(directory, wanted), found);
       return [...pairs.values()].map(({ owner }) => ({ linked: null, owner }));
     });
+    const moving: WantedSpool[] = [];
     for (const [one, { linked }] of assign(wanted, [...open, ...returning])) {
       if (linked === null) continue;
       const { spool, path, wanted: before } = linked;
@@ -137,11 +157,10 @@ export class SpoolStore {
       else if (spool.queue.count > 0) {
         const holds = `${labelOf(before)} holds ${spool.queue.count} messages in ${path || "memory"}`;
         throw new Error(`${holds}; its store and dir can change only while it is empty`);
-      }
+      } else if (!this.hasFailed(linked)) moving.push(one);
     }
     const missing = wanted.filter((one) => !plan.has(one));
-    for (const one of this.#within("", missing))
-      plan.set(one, this.#open(one, null, "memory", null));
+    for (const one of this.#within("", missing)) plan.set(one, this.#open(one, null, IN_MEMORY));
     for (const [directory, folders] of closed) {
       const here = this.#within(directory, missing);
       const own = (here[0] ?? this.#within(directory, open.length === 0 ? configured : [])[0])
@@ -149,16 +168,20 @@ export class SpoolStore {
       const disk = this.#disks.get(directory) as LockedDisk;
       if (own !== undefined) this.#openFolders(disk, folders, own, here, plan);
     }
+    // A reload must not replace a spool that works with one that does not.
+    for (const linked of moving.flatMap((one) => plan.get(one) ?? []))
+      if (this.hasFailed(linked)) throw new Error(`${linked.path}: ${linked.state.error}`);
     return plan;
   }
 
-  /** Opens the spool of a device at its first login. Throws a `StorageError`. */
+  /** Opens the spool of a device at its first login. Throws a `StorageError` that is no item fault. */
   create(wanted: WantedSpool): LinkSpool {
     const folder = deviceFolderName(wanted.owner);
     const disk = this.#disks.get(this.#normal(wanted.directory));
-    if (disk === undefined) return this.#open(wanted, null, "memory", null);
-    const linked = this.#open(wanted, disk, folder, null);
+    if (disk === undefined) return this.#open(wanted, null, IN_MEMORY);
+    const linked = this.#open(wanted, disk, { folder, owner: null });
     const entry = this.#entries.get(linked) as Entry;
+    if (entry.hasFailed) return linked;
     entry.written = this.#await(linked.path, (done) => this.#createOwner(entry, disk, done));
     return linked;
   }
@@ -169,7 +192,10 @@ export class SpoolStore {
     await entry.written;
     await this.#await(linked.path, (done) => linked.spool.close(done));
     const { disk, folder } = entry;
-    const error = disk && (await new Promise<Error | null>((done) => disk.remove(folder, done)));
+    const error =
+      disk &&
+      (this.#lockFaults.get(disk) ??
+        (await new Promise<Error | null>((done) => disk.remove(folder, done))));
     this.#forget(linked);
     if (error) throw new Error(`cannot delete ${linked.path}: ${error.message}`, { cause: error });
   }
@@ -184,8 +210,8 @@ export class SpoolStore {
         await this.#saveOwner(entry, { ...savedOwner, removed: true });
       const hasMessages = linked.spool.queue.count > 0;
       if (linked.wasUsed && (hasMessages || !isOfDevice)) {
-        const fate = entry.disk === null ? "are discarded" : "stay there";
-        const text = `Removed ${labelOf(linked.wanted)}: ${contentOf(linked)} ${fate}`;
+        const fate = entry.disk === null || entry.hasFailed ? "are discarded" : "stay there";
+        const text = `Removed ${labelOf(linked.wanted)}: ${contentOf(entry)} ${fate}`;
         this.#host.log(hasMessages ? "warn" : "notice", text);
       }
       await this.#close(entry);
@@ -200,8 +226,8 @@ export class SpoolStore {
   async closeAll(): Promise<void> {
     await eachConcurrently([...this.#entries.values()], async (entry) => {
       const { linked } = entry;
-      if (entry.disk === null && linked.spool.queue.count > 0) {
-        this.#host.log("warn", `Closed ${labelOf(linked.wanted)}: ${contentOf(linked)} are lost`);
+      if ((entry.disk === null || entry.hasFailed) && linked.spool.queue.count > 0) {
+        this.#host.log("warn", `Closed ${labelOf(linked.wanted)}: ${contentOf(entry)} are lost`);
       }
       await entry.written;
       // The write at the first login may have failed.
@@ -218,9 +244,9 @@ export class SpoolStore {
     const asked = [...this.#disks.values()].filter((disk) => {
       try {
         return disk.size(PURGE_FILE) >= 0;
-      } catch (error) {
-        if (error instanceof StorageError) return false;
-        throw error;
+      } catch {
+        // Each spool also looks for a request in its own folder.
+        return false;
       }
     });
     for (const disk of asked) disk.remove(PURGE_FILE, () => {});
@@ -252,27 +278,28 @@ export class SpoolStore {
     const refusal =
       !this.#server.sharesSpools && foreignBacklog(this.#host, disk, owned, own.server);
     if (refusal) throw new Error(refusal);
-    const found = assign(wanted, owned);
-    const owners = new Map(folders.map(({ folder, owner }) => [folder, owner]));
-    const isTaken = (name: string): boolean =>
-      this.#isOpen(disk, name) || Boolean(owners.get(name));
+    const chosen = chooseFolders(wanted, folders, (folder) => this.#isOpen(disk, folder));
+    const damaged = new Set(folders.flatMap((one) => (one.owner || one.fault ? [] : one.folder)));
     for (const one of wanted) {
-      const known = found.get(one);
-      const folder =
-        known?.folder ??
-        (one.template === null ? newFolderName(one.owner, isTaken) : deviceFolderName(one.owner));
-      if (owners.get(folder) === null) {
-        const path = disk.describe(folder);
-        this.#host.log("warn", `The spool.json in ${path} is missing or damaged; writing it again`);
+      const entry = chosen.get(one) as FolderEntry;
+      const linked = this.#open(one, disk, entry);
+      if (damaged.has(entry.folder) && !this.hasFailed(linked)) {
+        const text = `The spool.json in ${linked.path} is missing or damaged; writing it again`;
+        this.#host.log("warn", text);
       }
-      plan.set(one, this.#open(one, disk, folder, known?.owner ?? null));
+      plan.set(one, linked);
     }
     const unused = folders.filter((one) => !this.#isOpen(disk, one.folder));
-    for (const [i, { folder, owner }] of unused.entries()) {
+    // A spool that has failed may not have known its folder.
+    const isCertain = ![...this.#entries.values()].some(
+      (one) => one.hasFailed && one.disk === disk,
+    );
+    for (const [i, { folder, owner, fault }] of unused.entries()) {
       const isOurs = owner !== null && isSameServer(own, owner);
-      if (isOurs && !owner.removed && owner.kind === "remote")
+      if (isCertain && isOurs && !owner.removed && owner.kind === "remote")
         this.#orphans.push({ disk, folder, owner });
-      const text = `The spool in ${disk.describe(folder)} belongs to no configured link`;
+      const state = fault ? `cannot be read (${fault.message})` : "belongs to no configured link";
+      const text = `The spool in ${disk.describe(folder)} ${state}`;
       const why = isOurs || owner === null ? "" : ", and another configuration may have written it";
       if (i < MAX_LOGGED_FOLDERS) this.#host.log("warn", `${text}${why}; it stays on the disk`);
     }
@@ -298,19 +325,62 @@ export class SpoolStore {
     return this.#openPaths.has(disk.describe(folder));
   }
 
-  #closedFolders(disk: LockedDisk): FolderEntry[] {
-    return readFolders(disk, (folder) => !this.#isOpen(disk, folder));
+  async #lockOrStandIn(directory: string): Promise<LockedDisk> {
+    try {
+      return await this.#openDisk(directory);
+    } catch (error) {
+      if (!isItemFault(error)) throw error;
+      const { config } = this.#server.platform.files;
+      const disk = new StandInDisk((path) => config.join(directory, path), error);
+      this.#lockFaults.set(disk, errorOf(error));
+      return disk;
+    }
   }
 
-  #open(
-    wanted: WantedSpool,
-    disk: LockedDisk | null,
-    folder: string,
-    savedOwner: SpoolOwner | null,
-  ): LinkSpool {
+  #closedFolders(disk: LockedDisk): FolderEntry[] {
+    try {
+      const lockFault = this.#lockFaults.get(disk);
+      if (lockFault !== undefined) throw lockFault;
+      const folders = readFolders(disk, (folder) => !this.#isOpen(disk, folder));
+      for (const { folder, fault } of folders)
+        if (fault !== undefined) this.#unread.set(disk.describe(folder), fault);
+      return folders;
+    } catch (error) {
+      if (!isItemFault(error)) throw error;
+      const [path, fault] = [disk.describe(""), errorOf(error)];
+      this.#host.log("error", `Cannot read the spool directory ${path}: ${fault.message}`);
+      this.#unread.set(path, fault);
+      return [];
+    }
+  }
+
+  /** After an item fault, the spool opens empty on a stand-in, as if its disk were read-only. */
+  #open(wanted: WantedSpool, disk: LockedDisk | null, { folder, owner }: FolderEntry): LinkSpool {
     const path = disk?.describe(folder) ?? "";
-    const linked = this.#openSpool(wanted, disk ?? new MemoryDisk(), folder, path);
-    this.#entries.set(linked, { linked, disk, folder, savedOwner, written: null });
+    let linked: LinkSpool;
+    let hasFailed = false;
+    try {
+      const fault = disk && (this.#unread.get(path) ?? this.#unread.get(disk.describe("")));
+      if (fault) throw fault;
+      linked = this.#openSpool(wanted, disk ?? new MemoryDisk(), folder, path);
+    } catch (error) {
+      if (disk === null || !isItemFault(error)) throw error;
+      const failure = `Cannot open ${labelOf(wanted)} in ${path}: ${errorOf(error).message}`;
+      const effect =
+        "The folder stays as it is, and new messages wait in memory until the next start";
+      this.#host.log("error", `${failure}. ${effect}`);
+      const standIn = new StandInDisk((inner) => disk.describe(inner), error);
+      linked = this.#openSpool(wanted, standIn, folder, path);
+      hasFailed = true;
+    }
+    this.#entries.set(linked, {
+      linked,
+      disk,
+      folder,
+      hasFailed,
+      savedOwner: owner,
+      written: null,
+    });
     this.#openPaths.add(path);
     return linked;
   }
@@ -345,7 +415,8 @@ export class SpoolStore {
   async #saveOwner(entry: Entry, owner: SpoolOwner): Promise<void> {
     const { disk, folder } = entry;
     await entry.written;
-    if (disk === null || (entry.savedOwner !== null && isCurrent(owner, entry.savedOwner))) return;
+    if (disk === null || entry.hasFailed) return;
+    if (entry.savedOwner !== null && isCurrent(owner, entry.savedOwner)) return;
     await this.#writeOwner(disk, folder, owner, () => (entry.savedOwner = owner));
   }
 
@@ -403,10 +474,6 @@ const isCurrent = (owner: SpoolOwner, saved: SpoolOwner): boolean => {
   return keys.every((key) => key === ignored || String(owner[key]) === String(saved[key]));
 };
 
-function ownedOf(folders: readonly FolderEntry[]): Omit<Unused, "disk">[] {
-  return folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));
-}
-
 async function eachConcurrently<T>(items: T[], work: (item: T) => Promise<void>): Promise<void> {
   const queue = items.values();
   const worker = async (): Promise<void> => {
@@ -415,6 +482,12 @@ async function eachConcurrently<T>(items: T[], work: (item: T) => Promise<void>)
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }
 
-export function contentOf({ spool: { queue }, path }: LinkSpool): string {
-  return `${queue.count} messages (${friendlyBytes(queue.bytes)}) in ${path || "memory"}`;
+function contentOf({
+  linked: {
+    spool: { queue },
+    path,
+  },
+  hasFailed,
+}: Entry): string {
+  return `${queue.count} messages (${friendlyBytes(queue.bytes)}) in ${(!hasFailed && path) || "memory"}`;
 }

@@ -108,7 +108,7 @@ function foundProblems(device: StreamDevice, sources: Sources): Problem[] {
 
 /** The device notices this at its next delivery. Until then, only its consumer shows it. */
 function hasMissedCommands({ consumer, report, now }: Sources): boolean {
-  if (!report?.status?.store) return false;
+  if (!report?.status?.store || report.status.store.stand_in === true) return false;
   const { seq = 0, consumer_seq = 0, missed_at = 0 } = report.status.store;
   if (now - 1000 * missed_at < DEFAULT_MAX_AGE) return true;
   if (

@@ -72,13 +72,22 @@ export class FleetDevice {
     this.name = name;
     this.options = options;
     this.#path = disk.isVolatile ? "" : disk.describe("");
-    this.#device = new Device(this.#host(), disk);
+    try {
+      this.#device = new Device(this.#host(), disk);
+    } catch (error) {
+      this.port.stop();
+      throw error;
+    }
   }
 
   /** The commands and results in the queue. */
   get waiting(): number {
     const { commands, results } = this.#device.queue;
     return commands.size + results.size;
+  }
+
+  get isStandIn(): boolean {
+    return this.#device.queue.isStandIn;
   }
 
   get link(): Link | null {
@@ -137,6 +146,7 @@ export class FleetDevice {
       delivered: queue.state.delivered,
       discarded: commandLosses(queue),
       problem: problems[0]?.text,
+      error: omit(queue.error),
       wait: times?.wait.holds(false) ? "Readings wait for the hub's time" : undefined,
       path: omit(this.#path),
     };

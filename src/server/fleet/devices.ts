@@ -3,7 +3,7 @@ import { deviceNameFault, type FleetOptions, remoteName } from "../../config/ind
 import { hasConfigKeys } from "../../config/fleet-options.ts";
 import { type ClosedState, type Link, messageOf, type Millis } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
-import { MemoryDisk } from "../../storage/index.ts";
+import { isItemFault, MemoryDisk, StandInDisk } from "../../storage/index.ts";
 import { certificateExpiry } from "../node/fleet/files.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import type { OpenDisk } from "../../leaf/spool/slot.ts";
@@ -138,26 +138,57 @@ export class FleetDevices {
     options: FleetOptions,
     path: string,
   ): Promise<Entry> {
-    let unlock = (): void => {};
     try {
       if (path !== "" && [...this.#open.values()].some((other) => other.path === path))
         throw new Error("another remote has this name: give one of them its own fleet { dir }");
-      await this.#folders.adopt(remote.options, name);
-      const disk = path === "" ? null : await this.#openDisk(path);
-      unlock = () => disk?.close();
-      this.#folders.record(remote.options, path);
-      const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
-      device.configure(options, this.#manage);
-      const entry = { device, path, unlock };
+      const entry = await this.#openFolder(remote, name, options, path).catch((error: unknown) => {
+        if (path === "" || !isItemFault(error)) throw error;
+        return this.#standIn(remote, name, options, path, error);
+      });
+      entry.device.configure(options, this.#manage);
       this.#open.set(remote, entry);
-      const content = `${device.waiting} waiting in ${disk?.describe("") ?? "memory"}`;
-      this.#server.log("notice", "", `Opened the commands of the device ${name}: ${content}`);
       return entry;
     } catch (error) {
-      unlock();
       const text = `Can't open the commands of the device ${name} in ${path}: ${messageOf(error)}`;
       throw new StartError("STORE_FAILED", text, error);
     }
+  }
+
+  async #openFolder(
+    remote: Remote,
+    name: string,
+    options: FleetOptions,
+    path: string,
+  ): Promise<Entry> {
+    await this.#folders.adopt(remote.options, name);
+    const disk = path === "" ? null : await this.#openDisk(path);
+    const unlock = (): void => disk?.close();
+    try {
+      const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
+      this.#folders.record(remote.options, path);
+      const content = `${device.waiting} waiting in ${disk?.describe("") ?? "memory"}`;
+      this.#server.log("notice", "", `Opened the commands of the device ${name}: ${content}`);
+      return { device, path, unlock };
+    } catch (error) {
+      unlock();
+      throw error;
+    }
+  }
+
+  /** The device runs with an empty queue, as if its disk were read-only. */
+  #standIn(
+    remote: Remote,
+    name: string,
+    options: FleetOptions,
+    path: string,
+    cause: unknown,
+  ): Entry {
+    const failure = `Cannot open the commands of the device ${name} in ${path}: ${messageOf(cause)}`;
+    const effect = "The folder stays as it is, and its commands wait until the next start";
+    this.#server.log("error", "", `${failure}. ${effect}`);
+    const disk = new StandInDisk((inner) => `${path}/${inner}`, cause);
+    const device = new FleetDevice(this.#server, remote, name, options, disk);
+    return { device, path, unlock() {} };
   }
 
   async #close(remote: Remote): Promise<void> {
@@ -171,7 +202,8 @@ export class FleetDevices {
     if (link !== null && !remote.options.fleet)
       server.drive(() => device.port.setIntake(link, null));
     if (error !== null) server.log("error", "", `Cannot write ${path}: ${error.message}`);
-    if (waiting === 0) return;
+    // The hub still has the commands that a stand-in has not finished.
+    if (waiting === 0 || device.isStandIn) return;
     const text = `Closed the commands of the device ${name}: ${waiting} waiting`;
     server.log(
       path === "" ? "warn" : "notice",

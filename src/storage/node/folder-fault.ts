@@ -10,16 +10,16 @@ import {
 } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname, join } from "node:path";
-import { StorageError } from "../index.ts";
+import { SetupError } from "../index.ts";
 import { isSystemFolder, mountOf, nearestExisting } from "./folders.ts";
 import { codeOf } from "./open-files.ts";
 
-export class FolderFault extends StorageError {
+export class FolderFault extends SetupError {
   /** False if a disk that is not mounted yet could be the cause. */
   readonly isLasting: boolean;
 
   constructor(message: string, isLasting: boolean) {
-    super("io", message);
+    super(message);
     this.isLasting = isLasting;
   }
 }
@@ -87,7 +87,7 @@ export function folderFault(folder: string): FolderFault | null {
   const link = brokenLink(folder);
   if (link !== null) return new FolderFault(`${link}; mount or create the target`, false);
   const existing = nearestExisting(folder);
-  if (!statSync(existing).isDirectory()) {
+  if (orNull(() => statSync(existing).isDirectory()) === false) {
     const advice = "remove the file, or choose another directory";
     return new FolderFault(
       `storage directory is not a directory: ${existing} is a file; ${advice}`,

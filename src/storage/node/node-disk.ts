@@ -6,10 +6,19 @@
  * removal of files and all syncs except `syncBlocking` run in the pool.
  */
 import * as fs from "node:fs";
+import { constants } from "node:os";
 import { dirname, join, resolve, sep } from "node:path";
 import { callbackify } from "node:util";
 import { messageOf, type Millis } from "../../core/index.ts";
-import { StorageError, type Completion, type Disk, type ReadCompletion } from "../index.ts";
+import {
+  isItemFault,
+  SetupError,
+  StorageError,
+  type Completion,
+  type Disk,
+  type ReadCompletion,
+  UnopenedFile,
+} from "../index.ts";
 import { accessFault, folderFault } from "./folder-fault.ts";
 import { lockFolder } from "./lock.ts";
 import { codeOf, isMissing, isOutOfFiles, OpenFiles, withDescriptor } from "./open-files.ts";
@@ -33,6 +42,9 @@ const MAX_CONCURRENT_WRITES = 16;
 const POOL_OVERHEAD: Millis = 1;
 /** How systems report a sector that the device or the file system's checksum rejects. */
 const BAD_SECTOR_CODES = ["EIO", "EBADMSG", "ENODATA", "EILSEQ"];
+/** How Linux reports a damaged inode or folder. Node has no name for this number. */
+const EUCLEAN = 117;
+const FORBIDDEN_CODES = ["EACCES", "EPERM"];
 /** A relative path that needs no normalizing, which would cost as much as a system call. */
 const PLAIN_PATH = /^[\w$%-][\w$%.-]*(?:\/[\w$%-][\w$%.-]*)*$/;
 
@@ -40,14 +52,28 @@ function storageError(error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   if (codeOf(error) === "ENOSPC") return new StorageError("full", "no space left on device");
   if (codeOf(error) === "EDQUOT") return new StorageError("full", "disk quota exceeded");
-  return (
-    accessFault(error) ?? new StorageError(isOutOfFiles(error) ? "busy" : "io", messageOf(error))
-  );
+  const fault = accessFault(error);
+  if (fault !== null) return fault;
+  if (FORBIDDEN_CODES.includes(codeOf(error))) return new SetupError(messageOf(error));
+  return new StorageError(isOutOfFiles(error) ? "busy" : "io", messageOf(error));
+}
+
+/** Any system error other than damage means that the folder is set up wrongly, or not mounted yet. */
+function openingError(root: string, error: unknown): StorageError {
+  if (error instanceof StorageError) return error;
+  const number = Math.abs((error as NodeJS.ErrnoException).errno ?? 0);
+  const { EIO, EBADMSG, ESTALE } = constants.errno;
+  if ([EIO, EBADMSG, ESTALE, EUCLEAN].includes(number)) return storageError(error);
+  const fault = folderFault(root) ?? storageError(error);
+  return number > 0 && isItemFault(fault) ? new SetupError(fault.message) : fault;
 }
 
 function readError(error: unknown): StorageError {
-  const isBadSector = BAD_SECTOR_CODES.includes(codeOf(error));
-  return isBadSector ? new StorageError("unreadable", messageOf(error)) : storageError(error);
+  if (!BAD_SECTOR_CODES.includes(codeOf(error))) return storageError(error);
+  const isOfOpen = (error as NodeJS.ErrnoException).syscall === "open";
+  return isOfOpen
+    ? new UnopenedFile(messageOf(error))
+    : new StorageError("unreadable", messageOf(error));
 }
 
 /** Receives the text of an exception that a completion has thrown. */
@@ -90,7 +116,7 @@ export async function openNodeDisk(folder: string, log?: ErrorLog): Promise<Node
     checkPermission(root);
     return new NodeDisk(root, await lockFolder(root), log);
   } catch (error) {
-    throw error instanceof StorageError ? error : (folderFault(root) ?? storageError(error));
+    throw openingError(root, error);
   }
 }
 

@@ -2,7 +2,7 @@
  * Reads a segment file around its unreadable sectors. Such a sector reads as zeros, so the frames
  * in it fail their checksums and are handled like any other damage.
  */
-import { isUnreadable, onHintFailure, type StorageError, type Disk } from "../disk.ts";
+import { isBadSector, onHintFailure, type StorageError, type Disk } from "../disk.ts";
 import { MARK_FILE, type Segment } from "../segment.ts";
 import type { Steps } from "../steps.ts";
 
@@ -71,7 +71,7 @@ export class SectorReader {
       };
       return total;
     } catch (error) {
-      if (isUnreadable(error)) return error;
+      if (isBadSector(error)) return error;
       throw error;
     }
   }

@@ -73,6 +73,10 @@ const STATUS_REPLACED = unknown(
   "an unreadable message has replaced the device's status, and the device has not reported since",
   true,
 );
+const UNOPENED = unknown(
+  "the device cannot open its queue, which may still hold it. It can run after the repair",
+  true,
+);
 const REWOUND = unknown(
   "the hub has lost deliveries, as after a restore from a backup, so it may have run",
 );
@@ -144,6 +148,7 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     );
   }
   if (request.plain === true) return PLAIN;
+  if (report.status.store?.stand_in === true && !isInHistory(facts)) return UNOPENED;
   if (!hasArrived) return unknown("the hub may have sent it, but the device does not have it");
   return isInHistory(facts)
     ? unknown("the device has finished or discarded it, but the hub has no result")

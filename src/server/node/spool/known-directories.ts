@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { bool, readStruct, string, struct } from "../../../core/bytes/json-struct.ts";
 import { makeFolders } from "../../../storage/node/ownership.ts";
 import { writeAnew } from "../files/atomic-write.ts";
+import { querySystem } from "../system-query.ts";
 
 /** Version 1 is followed by the path, and version 2 by `RECORD` as JSON. */
 const [VERSION_1, VERSION_2] = ["version 1\n", "version 2\n"];
@@ -74,9 +75,10 @@ function recordsFolder(): string {
   return join(STATE_DIRECTORY?.split(":")[0] || ofUser(), "spool-dirs");
 }
 
+/** "" if it cannot be read, so that one record does not hide the others. */
 function readRecord(name: string): string {
   const path = join(recordsFolder(), name);
-  return existsSync(path) ? readFileSync(path, "utf8") : "";
+  return querySystem(() => readFileSync(path, "utf8"), "");
 }
 
 function parseRecord(text: string): KnownDirectory | null {

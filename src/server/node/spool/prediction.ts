@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import type { Options } from "../../../config/index.ts";
 import { messageOf, quoteText } from "../../../core/index.ts";
 import { assign } from "../../../spool/index.ts";
+import { isItemFault } from "../../../storage/index.ts";
 import { wantedSpools } from "../../../leaf/spool/wanted.ts";
 import { absolutePath } from "./ownership.ts";
 import { type Change, snapshotOf, Survey } from "./survey.ts";
@@ -38,11 +39,11 @@ export function predictSpoolStart(
     for (const directory of survey.used) checkDirectory(directory);
     const refusal = survey.refusal();
     if (refusal !== null) return failed(refusal);
-    readSpools(survey);
+    const faults = survey.used.flatMap((directory) => readSpools(survey, directory));
     const texts = (wantedLevel: string): string[] =>
       survey.remarks.flatMap(({ level, text }) => (level === wantedLevel ? text : []));
     const notices = [...survey.changes.map(describe), ...texts("notice")];
-    return { failure: null, notices, warnings: texts("warn") };
+    return { failure: null, notices, warnings: [...faults, ...texts("warn")] };
   } catch (error) {
     return failed(messageOf(error));
   }
@@ -67,17 +68,25 @@ function checkDirectory(directory: string): void {
   }
 }
 
-/** Throws if a spool that the start would open is unreadable, or has a newer format. */
-function readSpools(survey: Survey): void {
-  for (const directory of survey.used) {
-    const owned = [
-      ...survey.ownedIn(directory),
-      ...survey.changes.filter((one) => one.target === directory && one.directory !== directory),
-    ];
-    const devices = owned.flatMap(({ owner }) => survey.templates.forOwner(owner) ?? []);
-    const here = [...survey.wanted.filter((one) => !one.isTemplate), ...devices].filter(
-      (one) => one.directory !== "" && absolutePath(one.directory) === directory,
-    );
-    for (const found of assign(here, owned).values()) snapshotOf(found);
+/** Returns a warning for each spool with an item fault. Throws if one is forbidden, or has a newer format. */
+function readSpools(survey: Survey, directory: string): string[] {
+  const faults = survey.unreadIn(directory);
+  const owned = [
+    ...(survey.canList(directory) ? survey.ownedIn(directory) : []),
+    ...survey.changes.filter((one) => one.target === directory && one.directory !== directory),
+  ];
+  const devices = owned.flatMap(({ owner }) => survey.templates.forOwner(owner) ?? []);
+  const here = [...survey.wanted.filter((one) => !one.isTemplate), ...devices].filter(
+    (one) => one.directory !== "" && absolutePath(one.directory) === directory,
+  );
+  for (const found of assign(here, owned).values()) {
+    try {
+      snapshotOf(found);
+    } catch (fault) {
+      if (!isItemFault(fault)) throw fault;
+      faults.push({ path: join(found.directory, found.folder), fault });
+    }
   }
+  const effect = "The server will start without its messages, and keep new ones only in memory";
+  return faults.map(({ path, fault }) => `${path} cannot be read (${messageOf(fault)}). ${effect}`);
 }

@@ -3,7 +3,7 @@
  * removed `store_dir` or `dir`, another working directory, or `store: memory`. It only reads.
  */
 import { join } from "node:path";
-import { friendlyBytes, quoteText } from "../../../core/index.ts";
+import { friendlyBytes, messageOf, quoteText } from "../../../core/index.ts";
 import {
   type FolderEntry,
   isSameLink,
@@ -12,7 +12,7 @@ import {
   readSnapshot,
   type SpoolOwner,
 } from "../../../spool/index.ts";
-import { StorageError } from "../../../storage/index.ts";
+import { isItemFault } from "../../../storage/index.ts";
 import { NodeDisk } from "../../../storage/node/index.ts";
 import { date, now } from "../../../leaf/runtime/clock.ts";
 import { foreignBacklog } from "../../../leaf/spool/foreign-backlog.ts";
@@ -20,6 +20,7 @@ import { withIdentity } from "../../../leaf/spool/identity.ts";
 import { Templates } from "../../../leaf/spool/templates.ts";
 import type { SpoolsOptions, WantedSpool } from "../../../leaf/spool/wanted.ts";
 import type { DirectoryUse } from "./known-directories.ts";
+import { querySystem } from "../system-query.ts";
 import type { Remark } from "./folder-moves.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 
@@ -73,10 +74,9 @@ export class Survey {
     for (const directory of new Set([...this.used, ...this.#known.keys()])) {
       try {
         if (this.used.includes(directory)) this.#findRenamed(directory);
-        else for (const found of this.ownedIn(directory)) this.#judge(found);
+        else this.#findMoved(directory);
       } catch (error) {
-        if (!(error instanceof StorageError)) throw error;
-        const text = `Cannot look for spools in ${directory}: ${error.message}`;
+        const text = `Cannot look for spools in ${directory}: ${messageOf(error)}`;
         this.remarks.push({ level: "debug", text });
       }
     }
@@ -89,9 +89,26 @@ export class Survey {
     );
   }
 
+  /** What an I/O error or an exception hides in a directory: the directory itself, or some folders. */
+  unreadIn(directory: string): { path: string; fault: unknown }[] {
+    try {
+      return this.#foldersIn(directory).flatMap(({ folder, fault }) =>
+        fault ? { path: join(directory, folder), fault } : [],
+      );
+    } catch (fault) {
+      if (!isItemFault(fault)) throw fault;
+      return [{ path: directory, fault }];
+    }
+  }
+
+  /** Whether a directory can be listed. Throws an error that would stop the start. */
+  canList(directory: string): boolean {
+    return this.unreadIn(directory)[0]?.path !== directory;
+  }
+
   /** Why a start would refuse a configured directory even after the changes, or null. */
   refusal(): string | null {
-    for (const directory of this.used) {
+    for (const directory of this.used.filter((one) => this.canList(one))) {
       const kept = this.ownedIn(directory).filter(
         (one) => !this.#ownership.hasFormerName(one.owner),
       );
@@ -110,9 +127,18 @@ export class Survey {
   /** An empty spool needs no change, because it stops no start. */
   #findRenamed(directory: string): void {
     for (const found of this.#ownership.isPackaged ? this.ownedIn(directory) : []) {
-      if (this.#ownership.hasFormerName(found.owner) && snapshotOf(found).count > 0)
+      const mayHaveMessages = (): boolean => querySystem(() => snapshotOf(found).count > 0, true);
+      if (this.#ownership.hasFormerName(found.owner) && mayHaveMessages())
         this.changes.push({ ...found, target: directory, server: this.#name });
     }
+  }
+
+  #findMoved(directory: string): void {
+    for (const { path, fault } of this.#known.get(directory) ? this.unreadIn(directory) : []) {
+      const text = `${path} may hold spooled messages, but cannot be read (${messageOf(fault)})`;
+      this.remarks.push({ level: "warn", text });
+    }
+    for (const found of this.ownedIn(directory)) this.#judge(found);
   }
 
   #judge(found: Found): void {
@@ -180,8 +206,7 @@ export function leftBehind(
     if (count === 0) return [];
     content = `holds ${count} messages (${friendlyBytes(bytes)}) that are not sent`;
   } catch (error) {
-    if (!(error instanceof StorageError)) throw error;
-    content = `cannot be read (${error.message}) and is not used`;
+    content = `cannot be read (${messageOf(error)}) and is not used`;
   }
   const path = join(found.directory, found.folder);
   return [{ level: "warn", text: `The spool in ${path} ${content}: ${obstacle}. ${advice}` }];

@@ -1,0 +1,102 @@
+/** A device whose command queue cannot be opened. */
+import { deepEqual, equal, rejects } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { finished, FleetSite, MINUTE, SECOND } from "./fleet-site.ts";
+import { run } from "./virtual-time.ts";
+
+const { StorageError } = await import("../../src/storage/index.ts");
+
+/** Starts the stopped device on a disk that cannot be listed. The result restarts it on a sound one. */
+async function startDamaged(
+  t: TestContext,
+  site: FleetSite,
+  error: Error = new StorageError("io", "damaged"),
+) {
+  const { mock } = t.mock.method(site.disk, "list", () => {
+    throw error;
+  });
+  const { writes } = site.disk.counts;
+  await site.wake();
+  site.subscribe();
+  return async () => {
+    await site.stopDevice();
+    equal(site.disk.counts.writes, writes);
+    mock.restore();
+    await site.wake();
+    site.subscribe();
+  };
+}
+
+const problems = async (site: FleetSite) =>
+  (await finished(site.manager.list())).devices[0]?.problems.map(({ code }) => code);
+
+for (const error of [new StorageError("io", "input/output error"), new TypeError("a bug")]) {
+  test(`each command runs once, although "${error.message}" keeps the queue from opening`, async (t) => {
+    const site = await FleetSite.online(t);
+    site.send("valve", "stored");
+    await run(10 * SECOND);
+    await site.stopDevice();
+    site.send("valve", "waiting");
+    const repair = await startDamaged(t, site, error);
+    deepEqual(await site.received(1), ["valve waiting"]);
+    deepEqual(await problems(site), ["store_failed"]);
+    // A stop right after the handover must not leave the command at the hub.
+    site.send("valve", "last");
+    await site.until("the last command", () => site.got.length === 1, MINUTE);
+    await repair();
+    deepEqual(await site.received(2), ["valve last", "valve stored"]);
+    equal(await site.waiting(), 0);
+  });
+}
+
+test("a command that the unopened queue may hold stays at the hub", async (t) => {
+  const site = await FleetSite.online(t);
+  site.send("valve", "unacknowledged");
+  await site.until("the delivery", () => site.queue.msgs === 1, MINUTE);
+  site.line.forget();
+  await run(SECOND);
+  await site.cutPower();
+  equal(await site.waiting(), 1);
+  const repair = await startDamaged(t, site);
+  await run(5 * MINUTE);
+  deepEqual([site.got, await site.waiting()], [[], 1]);
+  await repair();
+  deepEqual(await site.received(1), ["valve unacknowledged"]);
+});
+
+test("a command that has no subscriber yet survives the end of the stand-in", async (t) => {
+  const site = await FleetSite.online(t);
+  await site.stopDevice();
+  const { mock } = t.mock.method(site.disk, "list", () => {
+    throw new StorageError("io", "damaged");
+  });
+  await site.wake();
+  site.send("valve", "open");
+  await run(MINUTE);
+  await site.stopDevice();
+  mock.restore();
+  await site.wake();
+  site.subscribe();
+  deepEqual(await site.received(1), ["valve open"]);
+});
+
+test("the office does not call a request lost while its queue cannot be opened", async (t) => {
+  const site = await FleetSite.online(t);
+  await site.request("valve", "old", { noAnswer: true });
+  await run(10 * SECOND);
+  await site.stopDevice();
+  const repair = await startDamaged(t, site);
+  await site.request("valve", "new", { noAnswer: true });
+  await run(5 * MINUTE);
+  deepEqual([site.got, await site.states("old")], [[], ["unknown"]]);
+  await repair();
+  deepEqual(await site.received(2), ["valve old", "valve new"]);
+  deepEqual(await site.states("old", "new"), ["done", "done"]);
+});
+
+test("a queue of a newer format stops the start", async (t) => {
+  const site = await FleetSite.online(t);
+  await site.stopDevice();
+  const newer = new StorageError("version", "it was written by a newer Frond");
+  await rejects(startDamaged(t, site, newer), { code: "STORE_FAILED" });
+});
