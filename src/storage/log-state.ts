@@ -7,6 +7,7 @@ import {
   type StorageError,
   type StorageHost,
 } from "./disk.ts";
+import { guardedDisk } from "./guarded-disk.ts";
 import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
 import type { RecordView } from "./read/segment-reader.ts";
@@ -115,7 +116,7 @@ export class LogState {
 
   constructor(options: LogOptions) {
     this.options = options;
-    this.disk = options.disk;
+    this.disk = guardedDisk(options.disk);
     this.host = options.host;
     this.codec = { compression: options.compression ?? null, cipher: options.cipher ?? null };
     this.segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;

@@ -8,6 +8,7 @@ import {
   type Disk,
   type StorageHost,
 } from "./disk.ts";
+import { guardedDisk } from "./guarded-disk.ts";
 import type { Segment } from "./segment.ts";
 import { internalErrorText } from "../core/runtime/guard.ts";
 
@@ -231,7 +232,7 @@ export class WriteQueue {
       this.#isWriting = true;
       const { segment, position, data } = chunk;
       try {
-        this.#options.disk.write(segment.path, position, data.written(), this.#wrote);
+        guardedDisk(this.#options.disk).write(segment.path, position, data.written(), this.#wrote);
       } catch (thrown) {
         this.#abort("write", thrown);
       }
@@ -365,7 +366,7 @@ export class WriteQueue {
   }
 
   #syncFiles(segments: Segment[], withFolder: boolean, done: Completion): void {
-    const { disk, folder } = this.#options;
+    const [disk, { folder }] = [guardedDisk(this.#options.disk), this.#options];
     if (disk.isVolatile) return done(null);
     const path = segments.shift()?.path;
     if (path === undefined) return withFolder ? disk.syncFolder(folder, done) : done(null);

@@ -9,6 +9,7 @@ import {
 import {
   Copier,
   folderName,
+  guardedDisk,
   isFolderName,
   MemoryDisk,
   nameOfFolder,
@@ -50,8 +51,9 @@ export class StreamCatalog implements StreamStorage {
   #whenIdle: (() => void)[] = [];
 
   constructor(options: CatalogOptions) {
-    const { host, disk, cipher = null } = options;
-    this.#options = options;
+    const { host, cipher = null } = options;
+    const disk = options.disk ? guardedDisk(options.disk) : null;
+    this.#options = { ...options, disk };
     this.#context = {
       host,
       syncInterval: options.syncInterval ?? 120_000,
