@@ -44,7 +44,8 @@ export function openStorage(
   const { disk, host, encryption = null } = options;
   let storage: StreamStorage = memoryStorage(host);
   function* open(): Steps {
-    const cipher = yield* openDataKey(disk, `${ROOT}/key`, encryption);
+    const warn = (text: string): void => host.log("warn", text);
+    const cipher = yield* openDataKey(disk, `${ROOT}/key`, encryption, warn);
     const tables = new TableCache(undefined, options.indexMemory);
     storage = new StreamCatalog({ ...options, cipher, tables });
     yield* importForeignStreams(disk, host, storage);
