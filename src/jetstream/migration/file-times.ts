@@ -5,6 +5,7 @@
 import type { Millis } from "../../core/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import { type MessageStore, ROOT } from "../store/index.ts";
+import { foreignAccounts, foreignNames } from "./foreign-folders.ts";
 
 /** More than the delay between a timestamp and its write, and less than the start of a server. */
 const MOMENT: Millis = 50;
@@ -58,9 +59,7 @@ const modified = (disk: Disk, path: string): number => disk.times?.(path)?.modif
 
 /** A later copy would have included Frond's folder, without a pause longer than all the rest took. */
 function wasCopiedBeforeImport(disk: Disk): boolean {
-  const accounts = disk
-    .list("")
-    .filter((name) => name !== ROOT && disk.list(`${name}/streams`).length > 0);
+  const accounts = foreignAccounts(disk).filter((name) => disk.list(`${name}/streams`).length > 0);
   const { oldest, newest } = spanOf(disk, accounts);
   const pause = (disk.times?.(ROOT)?.created ?? 0) - newest;
   return pause > Math.max(MOMENT, newest - oldest);
@@ -74,7 +73,7 @@ function spanOf(disk: Disk, folders: readonly string[]): { oldest: number; newes
     const time = modified(disk, path);
     oldest = Math.min(oldest, time);
     if (disk.size(path) >= 0) newest = Math.max(newest, time);
-    else for (const name of disk.list(path)) paths.push(`${path}/${name}`);
+    else for (const name of foreignNames(disk, path)) paths.push(`${path}/${name}`);
   }
   return { oldest, newest };
 }

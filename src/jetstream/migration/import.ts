@@ -11,10 +11,33 @@ import {
 import { ROOT, type StreamStorage } from "../store/index.ts";
 import { settingsOf } from "../stream/config.ts";
 import { encodeStreamMeta, type StreamMeta } from "../stream/meta.ts";
+import { foreignAccounts, foreignNames } from "./foreign-folders.ts";
 import { ForeignStream } from "./foreign-stream.ts";
 
 /** Progress is logged after this many bytes. */
 const PROGRESS_BYTES = 64 * 1024 * 1024;
+const RECEIPTS = `${ROOT}/imported`;
+
+interface StreamName {
+  readonly account: string;
+  readonly name: string;
+}
+
+/** A stream of nats-server whose configuration or file list cannot be read. */
+interface Unreadable extends StreamName {
+  readonly stream: ForeignStream | null;
+  readonly error: Error;
+}
+
+/** A stream of nats-server, and its receipt at `path`. */
+interface Original {
+  readonly stream: ForeignStream;
+  readonly meta: StreamMeta;
+  readonly path: string;
+  readonly hasReceipt: boolean;
+  readonly receipt: Uint8Array | null;
+  readonly needsIndexCheck: boolean;
+}
 
 /** Throws a `StorageError` if a stream cannot be imported. The server must then not start. */
 export function* importForeignStreams(
@@ -22,26 +45,90 @@ export function* importForeignStreams(
   host: StorageHost,
   storage: StreamStorage,
 ): Steps {
-  for (const account of disk.list("").sort()) {
-    if (account === ROOT) continue;
-    // nats-server marks a stream as deleted by a dot before its name.
-    for (const name of disk.list(`${account}/streams`).sort()) {
-      const stream = name.startsWith(".") ? null : new ForeignStream(disk, host, account, name);
+  const unreadable: Unreadable[] = [];
+  const claimed = new Set<string>();
+  for (const account of foreignAccounts(disk)) {
+    for (const name of foreignNames(disk, `${account}/streams`)) {
+      // nats-server marks a stream as deleted by a dot before its name.
+      if (name.startsWith(".")) continue;
+      let stream: ForeignStream | null = null;
+      let original: Original | null = null;
       try {
-        if (stream?.exists === true) yield* importOnce(disk, host, storage, stream);
+        stream = new ForeignStream(disk, host, account, name);
+        if (!stream.exists) continue;
+        original = readOriginal(disk, stream);
+        claimed.add(original.path);
+        yield* importOnce(disk, host, storage, original);
       } catch (error) {
         if (!(error instanceof MalformedError || error instanceof StorageError)) throw error;
-        const folder = disk.describe(`${account}/streams/${name}`);
-        throw new StorageError(
-          error instanceof StorageError ? error.code : "io",
-          `cannot import the nats-server stream in ${folder}: ${error.message}. ` +
-            "The files are unchanged. Fix the cause, or save the stream with `nats backup` on " +
-            "nats-server, move the folder away, and restore the backup on Frond",
-        );
+        if (original !== null) throw refusal(disk, { account, name }, error);
+        unreadable.push({ account, name, stream, error });
       }
     }
   }
+  for (const found of unreadable) {
+    if (!wasImported(disk, storage, found, claimed)) throw refusal(disk, found, found.error);
+    const place = disk.describe(`${found.account}/streams/${found.name}`);
+    const text = `${place} is ignored, because Frond has taken over stream '${found.account} > ${found.name}'`;
+    host.log("warn", `  ${text}. The old folder cannot be read: ${found.error.message}`);
+  }
 }
+
+function refusal(disk: Disk, { account, name }: StreamName, error: Error): StorageError {
+  const folder = disk.describe(`${account}/streams/${name}`);
+  return new StorageError(
+    error instanceof StorageError ? error.code : "io",
+    `cannot import the nats-server stream in ${folder}: ${error.message}. ` +
+      "The files are unchanged. Fix the cause, or save the stream with `nats backup` on " +
+      "nats-server, move the folder away, and restore the backup on Frond",
+  );
+}
+
+function fingerprintOf({ blocks }: ForeignStream): string {
+  const last = blocks.at(-1);
+  return `${last?.number ?? 0} ${last?.size ?? 0}\n`;
+}
+
+/** Reads all that decides whether a stream needs an import. */
+function readOriginal(disk: Disk, stream: ForeignStream): Original {
+  const meta = stream.readMeta();
+  const path = `${RECEIPTS}/${folderName(`${stream.label} ${meta.created}`)}`;
+  const hasReceipt = disk.size(path) >= 0;
+  const needsIndexCheck = hasReceipt && disk.size(`${path}.idx`) < 0 && stream.hasBlockIndexes;
+  return { stream, meta, path, hasReceipt, receipt: readHint(disk, path), needsIndexCheck };
+}
+
+/**
+ * Whether Frond has a receipt or a stream of this name. A receipt's file name ends with a creation time
+ * that is unknown here. If that file name is too short for the stream's name, the receipt counts only if
+ * it has the stream's fingerprint. `claimed` has the receipts that belong to other streams.
+ */
+function wasImported(
+  disk: Disk,
+  storage: StreamStorage,
+  { account, name, stream }: Unreadable,
+  claimed: Set<string>,
+): boolean {
+  const start = `${account} > ${name} `;
+  const prefix = readablePart(start);
+  const isWhole = prefix !== readablePart(`${start}0`);
+  const isOwn = (path: string): boolean => {
+    if (claimed.has(path) || path.includes(".", RECEIPTS.length)) return false;
+    const receipt = isWhole ? null : readHint(disk, path);
+    return (
+      isWhole || (receipt !== null && stream !== null && textOf(receipt) === fingerprintOf(stream))
+    );
+  };
+  const receipt = disk
+    .list(RECEIPTS)
+    .filter((file) => file.startsWith(prefix))
+    .map((file) => `${RECEIPTS}/${file}`)
+    .find(isOwn);
+  if (receipt !== undefined) claimed.add(receipt);
+  return receipt !== undefined || storage.recover(account).some((one) => one.name === name);
+}
+
+const readablePart = (name: string): string => folderName(name).replace(/-\w+$/, "");
 
 /**
  * A receipt keeps a stream from being imported again after it was deleted in Frond. It holds the
@@ -52,25 +139,21 @@ function* importOnce(
   disk: Disk,
   host: StorageHost,
   storage: StreamStorage,
-  stream: ForeignStream,
+  { stream, meta, path, hasReceipt, receipt, needsIndexCheck }: Original,
 ): Steps {
-  const meta = stream.readMeta();
-  const path = `${ROOT}/imported/${folderName(`${stream.label} ${meta.created}`)}`;
   const indexReceipt = `${path}.idx`;
-  const last = stream.blocks.at(-1);
-  const fingerprint = `${last?.number ?? 0} ${last?.size ?? 0}\n`;
-  const receipt = readHint(disk, path);
+  const fingerprint = fingerprintOf(stream);
   const place = disk.describe(stream.folder);
-  if (disk.size(path) >= 0) {
+  if (hasReceipt) {
     if (receipt !== null && textOf(receipt) !== fingerprint)
       return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
-    if (disk.size(indexReceipt) >= 0 || !stream.hasBlockIndexes) return;
+    if (!needsIndexCheck) return;
     try {
       yield* correctCopy(host, storage, stream, meta, path);
       yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
     } catch (error) {
       // The copy is usable as it is, so a full disk must not keep the server from starting.
-      if (!(error instanceof StorageError)) throw error;
+      if (!(error instanceof MalformedError || error instanceof StorageError)) throw error;
       const what = `Cannot check stream '${stream.label}' for messages that nats-server had removed`;
       host.log("warn", `  ${what}: ${error.message}. The next start tries again`);
     }

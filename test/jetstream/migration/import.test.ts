@@ -1,6 +1,7 @@
 /** Starting on the store directory of a nats-server. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { StorageError } from "../../../src/storage/index.ts";
 import { Random } from "../../storage/virtual-host.ts";
 import { withFolder } from "./folder.ts";
 import { checkStream, RECORDED } from "./recorded.ts";
@@ -57,6 +58,61 @@ test("the server does not start over data that it cannot import", () => {
   match(encrypted.start(), /^refused: .* in A\/streams\/LOG: it is encrypted.*nats backup/);
   const damaged = withFolder((files) => files.set(`${STREAMS}/LOG/meta.inf`, Buffer.alloc(0)));
   match(damaged.start(), /^refused: .*LOG\/meta.inf is damaged/);
+});
+
+/** Fails each listing and each `stat` at or below a path, as a folder without permission does. */
+function forbid({ disk }: ReturnType<typeof withFolder>["h"], folder: string) {
+  const [list, size] = [disk.list.bind(disk), disk.size.bind(disk)];
+  const check = (path: string) => {
+    if (`${path}/`.startsWith(`${folder}/`)) throw new StorageError("io", "permission denied");
+    return path;
+  };
+  disk.list = (path) => list(check(path));
+  disk.size = (path) => size(check(path));
+}
+
+test("the damaged leftover of an imported stream does not stop the start", () => {
+  for (const fault of ["zeroed", "deleted", "forbidden"]) {
+    const { h, start } = withFolder();
+    start();
+    h.api("STREAM.DELETE.KEYS");
+    for (const name of ["LOG", "KEYS"]) {
+      const meta = `A/streams/${name}/meta.inf`;
+      if (fault === "zeroed") h.disk.write(meta, 0, new Uint8Array(100), () => {});
+      else if (fault === "deleted") h.disk.remove(meta, () => {});
+      else forbid(h, `A/streams/${name}`);
+    }
+    match(start(), /warn: +A\/streams\/KEYS is ignored.*\n.*A\/streams\/LOG is ignored/);
+    checkStream(h, "LOG");
+    equal(h.api("STREAM.INFO.KEYS").error.err_code, 10059);
+  }
+});
+
+test("the receipt of another stream does not excuse a damaged one, however long the names are", () => {
+  for (const account of ["A", "A".repeat(56)]) {
+    const { h, start } = withFolder();
+    if (account !== "A") h.disk.rename("A", account);
+    start();
+    for (const path of h.disk.paths().filter((one) => one.includes("/LOG-")))
+      h.disk.remove(path, () => {});
+    h.disk.remove(`${account}/streams/LOG/meta.inf`, () => {});
+    match(start(), /^(?!refused)[^]*LOG is ignored/);
+    h.disk.write(`${account}/streams/LO/msgs/1.blk`, 0, new Uint8Array(50), () => {});
+    match(start(), /^refused: .*LO\/meta.inf is damaged/);
+  }
+});
+
+test("a volume's lost+found is skipped, but another folder that cannot be read stops the start", () => {
+  const { h, start } = withFolder();
+  for (const folder of ["lost+found", "A/streams/lost+found"]) {
+    h.disk.write(`${folder}/#12`, 0, new Uint8Array(1), () => {});
+    forbid(h, folder);
+  }
+  ok(!/refused|warn|error/.test(start()));
+  checkStream(h, "LOG");
+  h.disk.write("B/streams/S/meta.inf", 0, new Uint8Array(1), () => {});
+  forbid(h, "B");
+  match(start(), /^refused: permission denied/);
 });
 
 test("an import that runs out of space leaves no partial stream, and succeeds with more room", () => {
