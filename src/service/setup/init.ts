@@ -2,7 +2,7 @@
  * Creates a service folder: an operator with a signing key, a system account with a user, and a
  * configuration. A failure leaves nothing behind.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { messageOf } from "../../core/index.ts";
@@ -16,7 +16,7 @@ import {
 import { nodeHost } from "../../server/node/host.ts";
 import { syncDirectorySync, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
 import { writeSynced } from "../../server/node/files/atomic-write.ts";
-import { isUnused } from "./unused-folder.ts";
+import { isUnused, ownNames } from "./unused-folder.ts";
 import { credsText } from "../../auth/keys/creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
@@ -74,7 +74,7 @@ export async function initService(
     return writeFolder(root, { ...options, ...ports }, plans, crypto);
   } catch (error) {
     if (made !== null) rmSync(made, { recursive: true, force: true });
-    else for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
+    else for (const name of ownNames(root)) rmSync(join(root, name), { recursive: true });
     throw error;
   }
 }

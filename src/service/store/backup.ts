@@ -9,7 +9,6 @@ import {
   existsSync,
   fsyncSync,
   openSync,
-  readdirSync,
   statSync,
 } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -21,7 +20,7 @@ import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
 import { syncDirectorySync, makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
 import { hasCode } from "../../server/node/os-error.ts";
-import { isUnused } from "../setup/unused-folder.ts";
+import { isUnused, ownNames } from "../setup/unused-folder.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /** Copies a service's folder into a new one. Returns the errors of tokens that it had to skip. */
@@ -51,7 +50,7 @@ function copy(from: string, to: string, skipped: string[] | null = null): void {
   const found = statSync(from, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) {
     makeFoldersDurably(to, { keepsOwner: false });
-    for (const name of readdirSync(from)) {
+    for (const name of ownNames(from)) {
       try {
         copy(join(from, name), join(to, name));
       } catch (error) {
