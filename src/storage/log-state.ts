@@ -9,6 +9,7 @@ import {
 } from "./disk.ts";
 import { guardedDisk } from "./guarded-disk.ts";
 import { LogIndex } from "./log-index.ts";
+import { LossLines } from "./losses/loss-lines.ts";
 import type { Cipher, Codec } from "./pack.ts";
 import type { RecordView } from "./read/segment-reader.ts";
 import type { ScannedFrame } from "./read/segment-scan.ts";
@@ -113,6 +114,7 @@ export class LogState {
   readonly lost = { seqs: [] as number[], count: 0, bytes: 0 };
   lastSeq = 0;
   keeper: IndexKeeper | undefined;
+  #lossLines: LossLines | null = null;
 
   constructor(options: LogOptions) {
     this.options = options;
@@ -151,15 +153,24 @@ export class LogState {
   }
 
   /** Records and logs that the sequences `[from, to]` are lost. The range may be empty. */
-  reportLoss(from: number, to: number, bytes: number, cause: string): void {
+  reportLoss(
+    from: number,
+    to: number,
+    bytes: number,
+    cause: string,
+    more: { readonly count?: number; readonly detail?: string } = {},
+  ): void {
     const { seqs } = this.lost;
     for (let seq = from; seq <= to && seqs.length < MAX_LISTED_LOSSES; seq++) seqs.push(seq);
-    const { label } = this.options;
-    if (from > to) return this.host.log("warn", `Storage of ${label}: ${cause}`);
-    this.lost.count += to - from + 1;
-    this.lost.bytes += bytes;
-    const range = from === to ? `sequence ${from}` : `sequences ${from} to ${to}`;
-    this.host.log("error", `Storage of ${label} lost ${range}: ${cause}`);
+    const loss = { from, to, cause, count: Math.max(0, to - from + 1), ...more };
+    this.lost.count += loss.count;
+    if (loss.count > 0) this.lost.bytes += bytes;
+    (this.#lossLines ??= new LossLines(this.host, this.options.label)).add(loss);
+  }
+
+  /** Logs the losses that still wait to be joined with others. */
+  logLosses(): void {
+    this.#lossLines?.flush();
   }
 
   /** Damaged records in `[from, to]` had already been removed, so they do not count as lost. */

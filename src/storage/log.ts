@@ -12,6 +12,7 @@ import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
 import type { LogIndex } from "./log-index.ts";
 import { LogState, type LogOptions } from "./log-state.ts";
+import { encodeManifest } from "./losses/manifest.ts";
 import { Mark } from "./mark.ts";
 import { LogReader } from "./read/log-reader.ts";
 import type { Wake } from "./read/read-queue.ts";
@@ -55,6 +56,8 @@ export class Log {
   /** The current batch has removed all records up to this sequence. */
   #floor = 0;
   #maxLiveBytes: number;
+  /** This run has written a manifest. An older one may list records that recovery has dropped. */
+  #hasOwnManifest = false;
   #isFlushDue = false;
   #isHeld = false;
   #isClosed = false;
@@ -70,7 +73,7 @@ export class Log {
     const names = files.filter(isSegmentName).sort();
     this.#mark = new Mark(state);
     const keeper = (state.keeper = options.keeper?.(state, this));
-    const tail = recover(state, names, this.#mark, keeper?.open(files, names));
+    const { tail, manifest } = recover(state, names, this.#mark, keeper?.open(files, names));
     const isIncomplete = tail !== "complete";
     if (files.includes(REWRITE_FILE)) disk.remove(state.pathOf(REWRITE_FILE), ignore);
     this.#batchAfter = state.lastSeq;
@@ -91,6 +94,8 @@ export class Log {
       for (const [from, to] of this.#mark.backup.removed) this.#removeRange(from, to);
       // In a batch with new records, they would count as replacements.
       if (this.#removals !== null) this.#endBatch();
+      if (manifest === "wrong") this.#renewManifest();
+      else if (manifest === "absent") state.host.after(0, () => this.#addManifest());
     } catch (error) {
       // Its timers would otherwise write to files that the next attempt has opened.
       this.abandon(ignore);
@@ -324,6 +329,7 @@ export class Log {
     this.#isClosed = true;
     this.#cancelUpkeep?.();
     this.#readerIfUsed?.stop();
+    this.#state.logLosses();
     const { keeper } = this.#state;
     keeper?.stop(ignore);
     const afterMark = (): void => {
@@ -345,7 +351,10 @@ export class Log {
   #compactor(): Compactor {
     return (this.#compactorIfUsed ??= new Compactor(this.#state, this.#queue, {
       unwritten: this.#unwritten(),
-      sync: (done) => this.sync(done),
+      sync: (done) => {
+        this.#renewManifest();
+        this.sync(done);
+      },
       lose: (seq, segment) => this.#lose(seq, segment),
     }));
   }
@@ -363,6 +372,7 @@ export class Log {
     }
     if (this.#isClosed) return;
     this.#isClosed = true;
+    if (this.index.count > 0) yield* this.#mark.catchUp(this.#queue.writtenSeq);
     if (this.#state.keeper) yield* this.#state.keeper.close();
   }
 
@@ -485,10 +495,30 @@ export class Log {
   /** Makes the current segment independent of older ones. */
   #writePreamble(lastSeq = this.lastSeq): void {
     if (this.#encoder.segment.size === 0) this.#encoder.writeSignature();
-    this.#encoder.control(frame.LAST, lastSeq, NO_BYTES);
+    this.#encoder.control(frame.LAST, lastSeq, this.#manifest());
     const notes = this.#state.disk.isVolatile ? [] : this.#state.notes;
     for (const [key, value] of notes) this.#encoder.note(lastSeq, key, value);
     this.#changed();
+  }
+
+  #manifest(): Uint8Array {
+    this.#hasOwnManifest = true;
+    if (this.#state.disk.isVolatile || this.#encoder.segment.id === 1) return NO_BYTES;
+    return encodeManifest(this.index.segments.slice(0, -1));
+  }
+
+  #renewManifest(): void {
+    if (this.#hasOwnManifest || this.#isClosed) return;
+    this.#endBatch();
+    this.#control(frame.LAST, this.#manifest());
+    this.#changed();
+  }
+
+  /** On a read-only or full disk, a queued manifest would make a healthy log fail. */
+  #addManifest(): void {
+    if (this.#isClosed || this.#state.disk.freeBytes() < this.#state.segmentBytes) return;
+    if (this.#mark.isWriting) this.#mark.afterWrite(() => this.#addManifest());
+    else this.#mark.ifWritable(this.#queue.writtenSeq, () => this.#renewManifest());
   }
 
   #rollIfFull(): void {

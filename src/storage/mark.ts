@@ -11,7 +11,7 @@
 import { utf8Bytes } from "../core/index.ts";
 import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
-import { type Completion, onHintFailure } from "./disk.ts";
+import { type Completion, onDiskFailure, onHintFailure } from "./disk.ts";
 import type { LogState } from "./log-state.ts";
 import { SECTOR_BYTES } from "./read/sectors.ts";
 import { eachRange, type Range } from "./removals.ts";
@@ -52,6 +52,8 @@ export class Mark {
   backup = NO_BACKUP;
   isWriting = false;
   readonly isUnreadable: boolean = false;
+  /** The file was empty at the start, which says that the log may lack some of its removals. */
+  readonly isCleared: boolean = false;
   readonly #state: LogState;
   readonly #waiters: (() => void)[] = [];
   #size = 0;
@@ -61,7 +63,9 @@ export class Mark {
   constructor(state: LogState) {
     this.#state = state;
     try {
-      this.#load(readFile(state.disk, state.pathOf(MARK_FILE)) ?? NO_BYTES);
+      const bytes = readFile(state.disk, state.pathOf(MARK_FILE));
+      this.isCleared = bytes?.length === 0;
+      this.#load(bytes ?? NO_BYTES);
     } catch (error) {
       this.isUnreadable = onHintFailure(error, true);
     }
@@ -102,6 +106,35 @@ export class Mark {
     const isKept = (key: string): boolean => vital.includes(key) || this.backup.notes.has(key);
     const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => isKept(key)));
     this.#write(seq, isCurrent ? this.backup : { ...this.backup, notes: kept() }, done);
+  }
+
+  /** Makes the sequence exact, so that the next start can count the records of a lost end. */
+  *catchUp(seq: number): Steps {
+    while (this.isWriting) yield (done) => this.afterWrite(() => done(null));
+    if (seq > this.seq) yield (done) => this.update(seq, true, () => done(null));
+  }
+
+  /** Calls `then` if the disk takes a write of the mark. No other write may be in flight. */
+  ifWritable(seq: number, then: () => void): void {
+    this.#write(seq, this.backup, (error) => {
+      if (error === null) this.#state.host.after(0, then);
+    });
+  }
+
+  /**
+   * Empties the file, because segments are deleted although no file has room for their removals.
+   * A mark that holds removals stays.
+   */
+  clear(): void {
+    const { disk } = this.#state;
+    const path = this.#state.pathOf(MARK_FILE);
+    if (this.backup.usedSeq > 0 || this.isWriting) return;
+    try {
+      if (disk.size(path) > 0) disk.truncate(path, 0);
+    } catch (error) {
+      return onDiskFailure(error, undefined);
+    }
+    this.backup = NO_BACKUP;
   }
 
   /** Calls back after the write in flight. Another write may have begun by then. */

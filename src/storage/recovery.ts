@@ -3,6 +3,7 @@ import { ByteReader, MalformedError, textOf } from "./bytes.ts";
 import { type Disk, onHintFailure, StorageError } from "./disk.ts";
 import * as frame from "./frame.ts";
 import type { LogState, Shortcut } from "./log-state.ts";
+import { type ManifestState, MissingSegments } from "./losses/missing-segments.ts";
 import type { Mark } from "./mark.ts";
 import { eachRange } from "./removals.ts";
 import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./read/segment-scan.ts";
@@ -28,8 +29,9 @@ export function recover(
   names: readonly string[],
   mark: Mark,
   shortcut?: Shortcut,
-): Tail {
+): { tail: Tail; manifest: ManifestState } {
   const scanner = new Scanner(state.disk, state.codec, true);
+  const missing = new MissingSegments(state, mark);
   let tail: Tail = "complete";
   let missingUpTo = 0;
   let unreadable: UnreadableEnd | null = null;
@@ -48,7 +50,7 @@ export function recover(
     // Equal segments need equal tables, and growing one leaves garbage behind.
     segment.resize(state.index.segments.at(-1)?.count ?? 0);
     state.index.segments.push(segment);
-    const replay = new Replay(state, segment, mark, missingUpTo);
+    const replay = new Replay(state, segment, mark, missing, missingUpTo);
     runBlocking(scanner.scan(segment, replay));
     tail = replay.finish(name === names.at(-1));
     missingUpTo = replay.missingUpTo;
@@ -60,12 +62,15 @@ export function recover(
   // No later frame tells what was there.
   if (unreadable !== null && unreadable.to > state.lastSeq) {
     state.reportLoss(unreadable.from, unreadable.to, 0, unreadable.cause);
+    missing.explain(unreadable.from, unreadable.to);
     state.lastSeq = unreadable.to;
   }
   checkNotesAreKnown(state, mark);
+  const manifest = missing.check();
   const hasMarkAdded = completeFromMark(state, mark);
   const isIncomplete = shortcut?.complete() === false || hasMarkAdded;
-  return isIncomplete && tail === "complete" ? "incomplete" : tail;
+  state.logLosses();
+  return { tail: isIncomplete && tail === "complete" ? "incomplete" : tail, manifest };
 }
 
 /**
@@ -80,15 +85,21 @@ function checkNotesAreKnown(state: LogState, mark: Mark): void {
 }
 
 /** Adds the notes and sequences that only the mark has, and returns whether there were any. */
-function completeFromMark(state: LogState, { seq, backup }: Mark): boolean {
+function completeFromMark(state: LogState, { seq, backup, extent }: Mark): boolean {
   const missing = [...backup.notes].filter(([key]) => !state.notes.has(key));
   for (const [key, value] of missing) state.notes.set(key, value);
   const found = state.lastSeq;
   // On a full disk, the segments with the last sequences may have been deleted.
   const hasRecords = state.index.count > 0;
-  const firstLost = (hasRecords ? found : Math.max(found, backup.usedSeq)) + 1;
-  if (seq >= firstLost)
-    state.reportLoss(firstLost, seq, 0, "the end of the log did not reach the disk");
+  const [firstLive, lastId] = extent;
+  const firstLost = Math.max(firstLive, (hasRecords ? found : Math.max(found, backup.usedSeq)) + 1);
+  if (seq >= firstLost) {
+    const cause =
+      lastId > (state.index.segments.at(-1)?.id ?? 0)
+        ? `the last segment in ${state.disk.describe(state.options.folder)} is missing, or`
+        : "the end of the log";
+    state.reportLoss(firstLost, seq, 0, `${cause} did not reach the disk`);
+  }
   state.lastSeq = Math.max(found, seq, backup.usedSeq);
   return missing.length > 0 || state.lastSeq > found;
 }
@@ -145,6 +156,7 @@ class Replay implements ScanVisitor {
   readonly #state: LogState;
   readonly #segment: Segment;
   readonly #mark: Mark;
+  readonly #missing: MissingSegments;
   readonly #startSeq: number;
   readonly #notes = new Set<string>();
   /** Damage that no intact frame has followed yet. */
@@ -152,7 +164,15 @@ class Replay implements ScanVisitor {
   /** The first member of the atomic group that is open, or 0. */
   #groupStart = 0;
 
-  constructor(state: LogState, segment: Segment, mark: Mark, missingUpTo: number) {
+  constructor(
+    state: LogState,
+    segment: Segment,
+    mark: Mark,
+    missing: MissingSegments,
+    missingUpTo: number,
+  ) {
+    missing.enter(segment);
+    this.#missing = missing;
     this.#mark = mark;
     this.#state = state;
     this.#segment = segment;
@@ -177,6 +197,7 @@ class Replay implements ScanVisitor {
     const isNew = isRecord || kind === frame.ERASED;
     if (this.#damage.length > 0) this.#reportDamage(isNew ? seq - 1 : seq, this.#segment.fault);
     else if (!this.hasFrames && kind === frame.LAST) this.#checkGap(seq);
+    if (kind === frame.LAST) this.#missing.lastFrame(current, !this.hasFrames);
     this.hasFrames = true;
     if ((isRecord || kind === frame.NOTE) && !current.isEncrypted && state.codec.cipher !== null) {
       this.#segment.isStale = true;
@@ -244,7 +265,7 @@ class Replay implements ScanVisitor {
     if (previous === undefined || seq <= state.lastSeq) return;
     if (previous.id !== this.#segment.id - 1 && !previous.hasBadSector) return;
     const cause = `the end of ${state.disk.describe(previous.path)} ${previous.hasBadSector ? "is unreadable" : "did not reach the disk"}`;
-    state.reportLoss(this.#firstUnseen, seq, 0, cause);
+    this.#report(this.#firstUnseen, seq, 0, cause);
     this.missingUpTo = seq;
   }
 
@@ -259,7 +280,7 @@ class Replay implements ScanVisitor {
     if (current.kind === frame.MEMBER && this.#groupStart === 0) this.#groupStart = seq;
     if (options.owner?.recovered(current, segment.table, row * segment.stride) !== false) return;
     index.removeRange(seq, seq);
-    this.#state.reportLoss(seq, seq, end - start, "the record is malformed");
+    this.#report(seq, seq, end - start, "the record is malformed");
   }
 
   #control({ kind, seq, bytes, start, end }: ScannedFrame): void {
@@ -276,7 +297,7 @@ class Replay implements ScanVisitor {
       }
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      this.#state.reportLoss(1, 0, 0, `${this.#place()} has a malformed frame`);
+      this.#report(1, 0, 0, `${this.#place()} has a malformed frame`);
     }
   }
 
@@ -285,8 +306,10 @@ class Replay implements ScanVisitor {
     // The removed records may have been replaced by one of this batch. If that one is lost,
     // applying the removals would lose the old value as well.
     // A segment that is left over from a merge no longer shows which of its records were lost.
-    if (batch > 0 && (this.missingUpTo > seq - batch || seq <= this.#startSeq)) return;
+    const isVoid = batch > 0 && (this.missingUpTo > seq - batch || seq <= this.#startSeq);
     eachRange(body, (from, to) => {
+      this.#missing.removed(from, to);
+      if (isVoid) return;
       this.#segment.lowestRemoved = Math.min(this.#segment.lowestRemoved, from);
       this.#state.index.removeRange(from, to);
       if (this.#state.options.isQueue === true) this.#state.retractLoss(from, to);
@@ -306,7 +329,7 @@ class Replay implements ScanVisitor {
     if (from === 0 || from > to) return;
     this.#state.index.removeRange(from, to);
     this.missingUpTo = Math.max(this.missingUpTo, to);
-    this.#state.reportLoss(from, to, 0, `${this.#place()} has an incomplete atomic batch`);
+    this.#report(from, to, 0, `${this.#place()} has an incomplete atomic batch`);
   }
 
   /** `upTo` is the last sequence before the next intact frame. */
@@ -317,13 +340,19 @@ class Replay implements ScanVisitor {
       const isSingle = kind === frame.RECORD || kind === frame.MEMBER;
       const from = Math.max(this.#firstUnseen, isSingle ? seq : 0);
       const hasRecords = isSingle || kind === 0 || kind === frame.PACK;
-      const text = `${this.#place()} ${cause} (${length} bytes at offset ${offset})`;
-      state.reportLoss(from, hasRecords ? to : 0, length, text);
+      const detail = `${length} bytes at offset ${offset}`;
+      this.#report(from, hasRecords ? to : 0, length, `${this.#place()} ${cause}`, { detail });
+      if (kind === frame.ERASED) this.#missing.explain(seq, seq);
       if (hasRecords && to > state.lastSeq) this.missingUpTo = to;
       state.lastSeq = Math.max(state.lastSeq, to);
       this.#segment.garbageBytes += length;
     }
     this.#damage = [];
+  }
+
+  #report(...loss: Parameters<LogState["reportLoss"]>): void {
+    this.#state.reportLoss(...loss);
+    this.#missing.explain(loss[0], loss[1]);
   }
 
   /** The lowest sequence that damage may hide. The segments before the oldest one were deleted. */

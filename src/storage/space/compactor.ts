@@ -29,6 +29,7 @@ const MAX_GARBAGE_WHEN_URGENT = 1 / 4;
 /** What the compactor needs from its log. */
 export interface Compacted {
   readonly unwritten: UnwrittenRemovals;
+  /** Makes the removals durable that allow a deletion or a rewrite. */
   sync(done: Completion): void;
   /** Reports and removes a record that is damaged. */
   lose(seq: number, segment: Segment): void;
@@ -141,7 +142,9 @@ export class Compactor {
     });
     if (unused.length === 0) return;
     const isSaved = yield* unwritten.save();
-    this.#drop(unused.filter((segment) => isSaved || segment.id < (newest?.id ?? 0)));
+    const dropped = unused.filter((segment) => isSaved || segment.id < (newest?.id ?? 0));
+    this.#drop(dropped);
+    if (!isSaved && dropped.length > 0) unwritten.giveUp();
   }
 
   /** Frees the memory of unwritten segments before any disk operation, because those may fail. */
@@ -158,9 +161,11 @@ export class Compactor {
     const hasChanged = unused.length > 0 || this.#log.unwritten.hasChanged;
     if (!hasChanged || this.#queue.failure?.code !== "full") return;
     const isSaved = yield* this.#log.unwritten.save();
+    if (isSaved || unused.length === 0) return;
     // Without any segment, an outdated mark would make recovery count removed records as lost.
-    if (!isSaved && unused.length > 0 && segments.every(({ written }) => written === 0))
+    if (segments.every(({ written }) => written === 0))
       this.#obsolete.unshift(this.#state.pathOf(MARK_FILE));
+    else this.#log.unwritten.giveUp();
   }
 
   #drop(unused: readonly Segment[]): void {

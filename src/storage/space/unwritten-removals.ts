@@ -69,6 +69,11 @@ export class UnwrittenRemovals {
     });
   }
 
+  /** Segments are deleted although `save` has failed. The next start must not count them as lost. */
+  giveUp(): void {
+    this.#mark.clear();
+  }
+
   /**
    * Syncs what is written, and saves the removals and the notes. Returns false if even the mark
    * finds no room, as on a copy-on-write file system.

@@ -171,6 +171,7 @@ test("damage that the checkpoint hides is found when the message is read", () =>
   equal(again.messages, 100);
   equal(contents(again).size, 99);
   deepEqual([again.messages, removed, again.lost?.msgs], [99, [50], [50]]);
+  it.host.run();
   match(it.host.lines.join(), /error: Storage of stream 'A > S' lost sequence 50/);
 });
 
