@@ -128,7 +128,7 @@ Frond's own options take sizes and durations with or without quotes, such as \`1
 \`"2 weeks"\`. \`K\` is 1,000 bytes, and \`KB\` and \`KiB\` are 1,024. In the options of \`nats-server\`, sizes
 have no quotes, minutes need them, and the longest unit is \`h\`.
 
-[Frond's keys in \`server_metadata\`](#fronds-keys-in-server_metadata) are at the end of this page.
+[Frond's keys in \`server_metadata\`](#fronds-keys-in-server_metadata) and the [environment variables](#environment-variables) are at the end of this page.
 `;
 
 const keysTable = table(
@@ -159,6 +159,77 @@ and the default applies. \`frond fleet create\` [writes the keys](fleet-setup.md
 ${keysTable}
 `;
 
+const SERVER_VARIABLES = [
+  [
+    "`FROND_DEFAULT_NAME`",
+    "The server's name, unless `server_name` or `--name` gives one. The [Debian package](deployment.md#the-name-of-a-device) sets it.",
+  ],
+  [
+    "`FROND_HEALTH_FILE`",
+    "The file in which the server records its ports for [`--healthcheck`](operations.md#probes).",
+  ],
+  [
+    "`FROND_IMAGE_VOLUME`",
+    "The data volume of the [container image](deployment.md#containers), which sets it.",
+  ],
+  [
+    "`STATE_DIRECTORY`, `XDG_STATE_HOME`",
+    "Where the server records the directories of its spools: in the first, or else in `frond` below the second, which defaults to `~/.local/state`.",
+  ],
+  [
+    "`NOTIFY_SOCKET`, `RUNTIME_DIRECTORY`, `SYSTEMD_EXEC_PID`, `INVOCATION_ID`, `JOURNAL_STREAM`",
+    "[systemd](operations.md#the-systemd-unit) sets them. The server then reports its readiness, the result of a reload and the priority of each log line.",
+  ],
+  [
+    "`SSL_CERT_FILE`, `SSL_CERT_DIR`, `NODE_EXTRA_CA_CERTS`",
+    "The authorities that are trusted without `ca_file`. The first two replace the system's bundle and directories, and the third adds to them.",
+  ],
+  [
+    "`LOCALDOMAIN`, `RES_OPTIONS`, `SystemRoot`",
+    "The search domains and `ndots` for host names, as in `resolv.conf`, and the place of the hosts file on Windows.",
+  ],
+  ["`TMPDIR`", "Without `store_dir`, JetStream stores its data in `nats/jetstream` below it."],
+  [
+    "`NODE_OPTIONS`, `UV_THREADPOOL_SIZE`, `NODE_COMPILE_CACHE`, `NODE_DISABLE_COMPILE_CACHE`",
+    "Node's [heap size](operations.md#memory), [threads and compile cache](operations.md#process-limits).",
+  ],
+];
+
+const CLIENT_VARIABLES = [
+  [
+    "`NATS_URL`, `NATS_CONTEXT`, `NATS_TIMEOUT`, `NATS_SOCKS_PROXY`, `NATS_COLOR`",
+    "The defaults of `--server`, `--context`, `--timeout`, `--socks-proxy` and `--colors`.",
+  ],
+  [
+    "`NATS_USER`, `NATS_PASSWORD`, `NATS_TOKEN`, `NATS_CREDS`, `NATS_NKEY`, `NATS_JWT`, `NATS_SEED`",
+    "The defaults of the [flags for a login](cli.md#frond).",
+  ],
+  ["`NATS_CERT`, `NATS_KEY`, `NATS_CA`", "The defaults of `--tlscert`, `--tlskey` and `--tlsca`."],
+  ["`XDG_CONFIG_HOME`", "The contexts are in `nats` below it. The default is `~/.config`."],
+  ["`XDG_DATA_HOME`", "The key store is in `nats/nsc` below it. The default is `~/.local/share`."],
+  [
+    "`NSC_HOME`, `NKEYS_PATH`",
+    "Other folders for the key store's `nsc.json` and for its keys, as with `nsc`.",
+  ],
+  ["`EDITOR`", "The editor of `frond context edit`."],
+  ["`NO_COLOR`", "Turns colours off."],
+  [
+    "`NATS_REQUEST_SUBJECT`, `NATS_REQUEST_BODY`",
+    "`frond reply --command` sets them for its program.",
+  ],
+];
+
+const environment = `## Environment variables
+
+In a configuration file, \`$NAME\` reads the environment if the file does not define \`NAME\`. The server itself reads these variables:
+
+${table(["variable", "meaning"], SERVER_VARIABLES)}
+
+The command \`frond\` has the following ones. A flag overrides its variable, and a variable overrides the context.
+
+${table(["variable", "meaning"], CLIENT_VARIABLES)}
+`;
+
 /** Each block follows its parent: `leafnodes`, `leafnodes.remotes`, `leafnodes.spool`. */
 const blocks = describeOptions()
   .filter(({ name }) => !name.includes("."))
@@ -168,7 +239,7 @@ const blocks = describeOptions()
       .toSorted((a, b) => a.name.localeCompare(b.name, "en")),
   );
 if (blocks.length !== describeOptions().length) throw new Error("a block of options has no parent");
-const text = `${intro}\n${blocks.map((block, i) => blockText(block, blocks.slice(0, i))).join("\n")}\n${frondKeys}`;
+const text = `${intro}\n${blocks.map((block, i) => blockText(block, blocks.slice(0, i))).join("\n")}\n${frondKeys}\n${environment}`;
 
 /**
  * A table of transitions as a drawing that GitHub shows.
