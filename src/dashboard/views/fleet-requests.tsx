@@ -1,6 +1,6 @@
 /** The requests on the pages of `frond fleet serve`: all of them, those of one ID, and those of one device. */
 import type { VNode } from "preact";
-import { CONFIG_SUBJECT } from "../../fleet/contract/change.ts";
+import { CONFIG_SUBJECT } from "../../fleet/contract/names.ts";
 import type { Problem } from "../../fleet/contract/problems.ts";
 import {
   markOf,

@@ -1,8 +1,8 @@
 /** A signed change of a device's configuration, and the serial in its file. `docs/internals/formats.md` describes both. */
 import { json, latin1, latin1ToUtf8 } from "../../core/index.ts";
 
-/** Follows `commands.NAME.` in the subject of a change. */
-export const CONFIG_SUBJECT = "frond.config";
+export { CONFIG_SUBJECT } from "./names.ts";
+
 export const CHANGE_VERSION = 1;
 const MAX_CHANGE_BYTES = 512 * 1024;
 const MAX_FILES = 32;

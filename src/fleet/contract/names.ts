@@ -4,6 +4,8 @@ import type { Millis } from "../../core/index.ts";
 export const COMMANDS_STREAM = "FLEET_COMMANDS";
 export const STATUS_STREAM = "FLEET_STATUS";
 export const RESULTS_STREAM = "FLEET_RESULTS";
+/** Follows `commands.NAME.` in the subject of a change. */
+export const CONFIG_SUBJECT = "frond.config";
 export const DEFAULT_MAX_AGE: Millis = 7 * 86_400_000;
 /** A consumer sends a command again after this time, unless the device postpones that. */
 export const ACK_WAIT: Millis = 15_000;
