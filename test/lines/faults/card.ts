@@ -1,0 +1,99 @@
+/**
+ * Puts every `NodeDisk` of this process on one simulated disk, and fails chosen operations there.
+ * Only the locks, and the small files that the server writes beside its logs, use a real folder.
+ */
+import { clock } from "../virtual-time.ts";
+
+const { NodeDisk } = await import("../../../src/storage/node/index.ts");
+const { UnopenedFile, readFile, SimulatedDisk, StorageError } =
+  await import("../../../src/storage/index.ts");
+
+const BLOCKING = ["list", "size", "read", "truncate", "syncBlocking", "rename"] as const;
+const COMPLETING = ["readInBackground", "write", "sync", "syncFolder", "remove"] as const;
+export type Operation = (typeof BLOCKING)[number] | (typeof COMPLETING)[number];
+
+/** What an operation fails with. The ordinary `Error` stands for a bug, so it is always thrown. */
+export const ERRORS = {
+  "an I/O error": () => new StorageError("io", "injected fault"),
+  "an unreadable sector": () => new StorageError("unreadable", "injected fault"),
+  "a failed open": () => new UnopenedFile("injected fault"),
+  "a lack of descriptors": () => new StorageError("busy", "injected fault"),
+  "an ordinary Error": () => new Error("injected fault"),
+};
+
+export interface Fault {
+  readonly path: string;
+  /** "all" is a lost inode: every operation fails on the path, and on everything below it. */
+  readonly operation: Operation | "all";
+  readonly error: keyof typeof ERRORS;
+}
+
+export type Files = ReadonlyMap<string, Uint8Array>;
+export const isWithin = (path: string, folder: string): boolean =>
+  `${path}/`.startsWith(`${folder}/`);
+
+export class Card {
+  disk = newDisk();
+  fault: Fault | null = null;
+  /** The operations that were tried on each path. */
+  readonly tried = new Map<string, Set<Operation>>();
+  readonly #root: string;
+
+  /** Paths on the card are relative to the real folder `root`. */
+  constructor(root: string) {
+    this.#root = root;
+    const run = this.#run.bind(this);
+    for (const operation of [...BLOCKING, ...COMPLETING]) {
+      Reflect.set(
+        NodeDisk.prototype,
+        operation,
+        function (this: InstanceType<typeof NodeDisk>, path: string, ...rest: unknown[]) {
+          const more = operation === "rename" ? [this.describe(rest[0] as string)] : [];
+          return run(operation, [this.describe(path), ...more], rest.slice(more.length));
+        },
+      );
+    }
+    Object.assign(NodeDisk.prototype, { mayBlockOnRead: () => false, freeBytes: () => 2 ** 40 });
+  }
+
+  get files(): Files {
+    return new Map(
+      this.disk.paths().map((path) => [path, readFile(this.disk, path) as Uint8Array]),
+    );
+  }
+
+  set files(files: Files) {
+    this.disk = newDisk();
+    for (const [path, bytes] of files) this.disk.write(path, 0, bytes, () => {});
+  }
+
+  #run(operation: Operation, fullPaths: string[], rest: unknown[]): unknown {
+    const paths = fullPaths.map((path) => path.slice(this.#root.length + 1));
+    for (const path of paths)
+      this.tried.set(path, (this.tried.get(path) ?? new Set<Operation>()).add(operation));
+    const { fault } = this;
+    const isHit = (path: string): boolean =>
+      fault?.operation === "all"
+        ? isWithin(path, fault.path)
+        : fault?.operation === operation && path === fault.path;
+    if (fault === null || !paths.some(isHit))
+      return Reflect.apply(Reflect.get(this.disk, operation), this.disk, [...paths, ...rest]);
+    const error = ERRORS[fault.error]();
+    const done = rest.find((argument) => typeof argument === "function");
+    if (done === undefined || !(error instanceof StorageError)) throw error;
+    return done(error, 0);
+  }
+}
+
+function newDisk(): InstanceType<typeof SimulatedDisk> {
+  const after = (delay: number, task: () => void) => {
+    const alarm = clock.after(delay, task);
+    return () => clock.cancel(alarm);
+  };
+  return new SimulatedDisk({
+    after,
+    defer: (task) => after(0, task),
+    random: Math.random,
+    log() {},
+  });
+}
