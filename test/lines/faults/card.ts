@@ -14,11 +14,11 @@ export type Operation = (typeof BLOCKING)[number] | (typeof COMPLETING)[number];
 
 /** What an operation fails with. The ordinary `Error` stands for a bug, so it is always thrown. */
 export const ERRORS = {
-  "an I/O error": () => new StorageError("io", "injected fault"),
-  "an unreadable sector": () => new StorageError("unreadable", "injected fault"),
-  "a failed open": () => new UnopenedFile("injected fault"),
-  "a lack of descriptors": () => new StorageError("busy", "injected fault"),
-  "an ordinary Error": () => new Error("injected fault"),
+  "an I/O error": (): Error => new StorageError("io", "injected fault"),
+  "an unreadable sector": (): Error => new StorageError("unreadable", "injected fault"),
+  "a failed open": (): Error => new UnopenedFile("injected fault"),
+  "a lack of descriptors": (): Error => new StorageError("busy", "injected fault"),
+  "an ordinary Error": (): Error => new Error("injected fault"),
 };
 
 export interface Fault {
