@@ -1,26 +1,35 @@
 /**
- * Records the names, options, flags and sample stores of this build in `test/release/<name>/`, where
- * the tests hold later builds to them. Run it once per release, after `npm run docs`. Then add the
- * lists of exports and routes, a `program.mts`, and a sample of each other new format.
+ * Records the checked-out commit as a release, to which the tests then hold later builds. It adds the commit to
+ * `test/release/releases.json` and its new names to `test/release/names`, and writes its program and sample stores.
  *
  *     node scripts/record-release.mjs [NAME]     the default name is the package's version
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-const root = new URL("..", import.meta.url);
-/** @type {{ version: string }} */
-const { version } = JSON.parse(readFileSync(new URL("package.json", root), "utf8"));
-/** @type {{ SURFACE: Record<string, () => string[]> }} */
-const { SURFACE } = await import(new URL("dist/test/release/surface.js", root).href);
+const root = fileURLToPath(new URL("..", import.meta.url));
+const git = (/** @type {string[]} */ ...args) =>
+  execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
 
-const folder = new URL(`test/release/${process.argv[2] ?? version}/`, root);
-mkdirSync(folder, { recursive: true });
-for (const [list, names] of Object.entries(SURFACE)) {
-  const lines = [...new Set(names())].toSorted();
-  // "wx": the record of a release is never replaced.
-  writeFileSync(new URL(`${list}.txt`, folder), `${lines.join("\n")}\n`, { flag: "wx" });
+/** @type {{ version: string }} */
+const { version } = JSON.parse(readFileSync(`${root}package.json`, "utf8"));
+const name = process.argv[2] ?? version;
+const heading = readFileSync(`${root}CHANGELOG.md`, "utf8")
+  .split("\n")
+  .find((line) => line.startsWith(`## ${name} (`));
+const date = /\d{4}-\d\d-\d\d/.exec(heading ?? "")?.[0] ?? git("log", "-1", "--format=%cs");
+
+try {
+  if (git("status", "--porcelain", "src", "api") !== "")
+    throw new Error("src or api has changes that are not committed");
+  execFileSync(process.execPath, [`${root}scripts/build.mjs`], { stdio: "inherit" });
+  /** @type {{ record: (name: string, entry: { commit: string, date: string }) => Promise<void> }} */
+  const { record } = await import(new URL("../dist/test/release/record.js", import.meta.url).href);
+  await record(name, { commit: git("rev-parse", "--short=8", "HEAD"), date });
+} catch (error) {
+  console.error(
+    `${name} was not recorded: ${error instanceof Error ? error.message : String(error)}`,
+  );
+  process.exit(1);
 }
-/** @type {{ writeSampleStores(folder: string): Promise<void> }} */
-const samples = await import(new URL("dist/test/release/sample-stores.js", root).href);
-await samples.writeSampleStores(fileURLToPath(folder));

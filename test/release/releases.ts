@@ -1,6 +1,7 @@
 /**
- * Locates what was recorded of each release: a folder named after its version. A sample store is
- * packed into one file, because its paths are too long for Git for Windows.
+ * Locates what was recorded: the names of all releases in `names`, and each release's program and sample
+ * stores in a folder named after its version. A sample store is packed into one file, because its paths
+ * are too long for Git for Windows.
  */
 import {
   cpSync,
@@ -17,7 +18,7 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { ROOT } from "../support/root.ts";
 
 export { ROOT };
-const RECORDS = join(ROOT, "test/release");
+export const RECORDS = join(ROOT, "test/release");
 /** A packed folder is a JSON object of paths and their content in base64. */
 const PACKED = ".files.json";
 
@@ -30,9 +31,12 @@ export function releasesWith(sample: string): string[] {
   );
 }
 
-/** The lines of one recorded list. */
-export function recorded(release: string, list: string): string[] {
-  return readFileSync(join(RECORDS, release, `${list}.txt`), "utf8")
+export const listFile = (list: string): string => join(RECORDS, "names", `${list}.txt`);
+
+/** The names of one kind that any release has had. */
+export function recorded(list: string): string[] {
+  if (!existsSync(listFile(list))) return [];
+  return readFileSync(listFile(list), "utf8")
     .split(/\r?\n/)
     .filter((line) => line !== "");
 }

@@ -1,0 +1,42 @@
+/**
+ * What this build offers to users, one name a line. Each list has a file in `test/release/names`, to
+ * which `scripts/record-release.mjs` adds, and later builds must keep every line of it.
+ */
+import { deploymentNames } from "./deployment.ts";
+import { apiNames, exportNames } from "./library.ts";
+import { csvColumns, exitCodes, logLines } from "./processes.ts";
+import * as running from "./running.ts";
+import * as source from "./source.ts";
+import * as tables from "./tables.ts";
+
+type List = (t: running.Cleanup) => string[] | Promise<string[]>;
+
+export const LISTS: Readonly<Record<string, List>> = {
+  api: apiNames,
+  exports: exportNames,
+  options: tables.optionNames,
+  defaults: tables.defaults,
+  environment: source.environmentNames,
+  commands: tables.commandNames,
+  "command-members": source.commandMembers,
+  "monitoring-routes": running.monitoringRoutes,
+  "monitoring-parameters": source.queryParameters,
+  "monitoring-members": async (t) => [
+    ...source.monitoringMembers(),
+    ...(await running.answeredMembers(t)),
+  ],
+  metrics: async (t) => [...source.metricNames(), ...(await running.metricNames(t))],
+  "system-subjects": running.systemSubjects,
+  "service-routes": running.serviceRoutes,
+  protocols: async (t) => [...tables.protocolNames(), ...(await running.infoMembers(t))],
+  headers: source.headerNames,
+  fleets: tables.fleetNames,
+  deployment: deploymentNames,
+};
+
+/** These start many processes. */
+export const SLOW_LISTS: Readonly<Record<string, List>> = {
+  "exit-codes": exitCodes,
+  "csv-columns": csvColumns,
+  "logs-and-signals": logLines,
+};
