@@ -65,6 +65,8 @@ class AccountImports implements SubscriptionObserver {
     this.#services = services;
     for (const service of services)
       service.subscription = engine.internal.receive(account, service.pattern, service);
+    const awaited = awaitedOf(account);
+    if (awaited.size > 0) engine.scheduler.jobs.add(account, awaited.dropRevoked());
     const old = this.#streams;
     if (streams.length !== old.length || streams.some((stream, i) => stream !== old[i]))
       this.#change(streams);

@@ -3,12 +3,13 @@
  * exporting account, `_R_.<account's block>.<random>`. A message on that subject is forwarded to
  * the requester's original reply subject.
  *
- * An entry ends with its reply, when the requester unsubscribes, or at the export's threshold.
+ * An entry ends with its reply, with its import, when the requester unsubscribes, or at the
+ * export's threshold.
  * Nothing is subscribed or announced before the first request.
  */
 import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
-import { each } from "../contract/task.ts";
+import { each, type Task } from "../contract/task.ts";
 import type { SharingHost } from "./host.ts";
 import { requesterOf, type Link, type Receiver, type Subscription } from "../model/link/link.ts";
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
@@ -29,6 +30,7 @@ import { removeSubscription } from "../registry/subscriptions.ts";
 import { accountHash } from "../subject/account-hash.ts";
 import { permittedAs } from "../subject/gateway-reply.ts";
 import { AwaitedReports, sendsReports } from "./awaited-reports.ts";
+import type { ImportGrant } from "./import-grant.ts";
 import type { Measurement, ResponderReport } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
@@ -82,6 +84,7 @@ export class Response implements OpenRequest {
   readonly from: RequesterId;
   lastActivity: Millis;
   readonly measurement: Measurement | null;
+  readonly grant: ImportGrant | null;
   /** Its position in the expiry queue, and its memory claim. Null once it is no longer pending. */
   place: Place<Response> | null = null;
   claim: Claim<Response> | null = null;
@@ -97,6 +100,7 @@ export class Response implements OpenRequest {
       readonly hash: number;
       readonly from: RequesterId;
       readonly measurement: Measurement | null;
+      readonly grant: ImportGrant | null;
     },
     offer: ServiceExportSpec,
     now: Millis,
@@ -110,11 +114,13 @@ export class Response implements OpenRequest {
     this.offer = offer;
     this.lastActivity = now;
     this.measurement = to.measurement;
+    this.grant = to.grant;
   }
 
   /** The estimated memory of the entry. */
   get weight(): number {
-    return RESPONSE_BYTES + 2 * this.bytes.length + (this.measurement?.weight ?? 0);
+    const extra = (this.measurement?.weight ?? 0) + (this.grant?.extraBytes ?? 0);
+    return RESPONSE_BYTES + 2 * this.bytes.length + extra;
   }
 
   /** The reply subject that the responder sees. Built on demand to save memory. */
@@ -173,7 +179,7 @@ export class Responses implements Receiver, PendingResponses {
     const at = this.#prefix.length;
     if (subject.slice(0, at) !== latin1(this.#prefix, 0, at)) return false;
     const response = this.#entries.get(keyAt(latin1Bytes(subject), at, subject.length));
-    if (response === undefined) return false;
+    if (response === undefined || response.grant?.holds === false) return false;
     const bytes = response.subject;
     return latin1(bytes, 0, bytes.length) === subject;
   }
@@ -218,9 +224,10 @@ export class Responses implements Receiver, PendingResponses {
     m: Message,
     offer: ServiceExportSpec,
     measurement: Measurement | null = null,
+    grant: ImportGrant | null = null,
   ): Response {
     const bytes = copyOf(m.bytes, m.replyStart, m.replyEnd);
-    return this.openTo(importer, bytes, offer, measurement);
+    return this.openTo(importer, bytes, offer, measurement, grant);
   }
 
   /** Like `open`, with an explicit reply subject. */
@@ -229,12 +236,14 @@ export class Responses implements Receiver, PendingResponses {
     bytes: Uint8Array,
     offer: ServiceExportSpec,
     measurement: Measurement | null = null,
+    grant: ImportGrant | null = null,
   ): Response {
     const engine = this.#engine;
     let key = randomKey(engine);
     while (this.#entries.has(key)) key = randomKey(engine);
     const hash = hashBytes(engine.accounts.hashKey, bytes, 0, bytes.length);
-    const to = { importer, bytes, hash, from: requesterOf(engine.scheduler.current), measurement };
+    const from = requesterOf(engine.scheduler.current);
+    const to = { importer, bytes, hash, from, measurement, grant };
     const response = new Response(this, key, to, offer, engine.now);
     this.#entries.set(key, response);
     this.#wait(response);
@@ -293,7 +302,8 @@ export class Responses implements Receiver, PendingResponses {
     const response = this.#answeredBy(m);
     // A late or duplicate reply.
     if (response === undefined) return;
-    const { importer, offer } = response;
+    const { importer, offer, grant } = response;
+    if (grant?.holds === false) return this.abandon(response);
     if (engine.router.rewriter.cameThrough(offer)) return;
     const { trace } = m;
     const crossing = trace === null ? null : this.#cross(trace, m, response);
@@ -313,7 +323,7 @@ export class Responses implements Receiver, PendingResponses {
       // The reply is itself a request, so open a response in the opposite direction.
       reply = isAck(m)
         ? KEEP_REPLY
-        : responsesOf(engine, importer).open(this.#account, m, offer).subject;
+        : responsesOf(engine, importer).open(this.#account, m, offer, null, grant).subject;
     }
     // Remove it first: the delivery may unsubscribe the requester, which would count as abandoning.
     if (ends) this.remove(response);
@@ -511,6 +521,18 @@ export class Awaited {
     const known = this.#responses.get(reply);
     if (known === undefined) return [];
     return known instanceof ResponseSet ? [...known] : [known];
+  }
+
+  /** Abandons the responses whose import has gone, in steps. A chain of imports ends with them. */
+  *dropRevoked(): Task {
+    yield* each(this.#each(), (response) => {
+      if (response.grant?.holds === false) response.evict();
+    });
+  }
+
+  *#each(): Generator<Response> {
+    for (const known of this.#responses.values())
+      yield* known instanceof ResponseSet ? known : [known];
   }
 
   /** After an unsubscribe, abandons the replies that have no subscriber left, now or in steps. */

@@ -29,6 +29,7 @@ import type { ServiceImportSpec } from "../model/account/account-spec.ts";
 import type { LatencySpec, ServiceExportSpec } from "../model/account/exports.ts";
 import { Measurement, sampled } from "./latency.ts";
 import { type InfoDetail, RequestInfo, anonymousHeader } from "./request-info.ts";
+import { ImportGrant } from "./import-grant.ts";
 import { mappingsOf } from "./mappings.ts";
 import { isAck, type Response, responsesOf } from "./responses.ts";
 import { TraceCrossing } from "./trace-crossing.ts";
@@ -47,6 +48,7 @@ export class ServiceImport implements Receiver {
   readonly #engine: SharingHost;
   readonly #importer: Account;
   readonly #exporter: Account;
+  readonly #spec: ServiceImportSpec;
   readonly #offer: ServiceExportSpec;
   readonly #target: RewrittenSubject | null;
   readonly #targets: RewriteCache | null;
@@ -67,6 +69,7 @@ export class ServiceImport implements Receiver {
     this.#engine = engine;
     this.#importer = importer;
     this.#exporter = exporter;
+    this.#spec = spec;
     this.#offer = offer;
     this.#share = spec.share;
     const wild = hasWildcard(spec.subject);
@@ -99,8 +102,8 @@ export class ServiceImport implements Receiver {
     if (!this.#mayCross(m) || !this.#fits(m)) return 0;
     if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
     const exporter = this.#exporter;
-    let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
-    subject = mappingsOf(exporter)?.choose(subject) ?? subject;
+    const target = this.#target ?? (this.#targets as RewriteCache).of(m);
+    const subject = mappingsOf(exporter)?.choose(target) ?? target;
     if (isJetStreamAction(subject.text) && isRedirected(engine, source, m)) return 0;
     if (this.#isSystem && isServedInAccount(subject.text)) return 0;
     // Without headers, the server that answers could not tell the requester's account.
@@ -115,11 +118,18 @@ export class ServiceImport implements Receiver {
     if (m.replyEnd === 0) measurement?.badRequest(engine, source);
     else if (isAck(m)) reply = KEEP_REPLY;
     else {
-      response = responsesOf(engine, exporter).open(this.#importer, m, this.#offer, measurement);
+      const grant = this.#grant(target);
+      response = responsesOf(engine, exporter).open(
+        this.#importer,
+        m,
+        this.#offer,
+        measurement,
+        grant,
+      );
       reply = response.subject;
     }
     const { trace } = m;
-    const crossing = trace === null ? null : this.#cross(trace, m, subject);
+    const crossing = trace === null ? null : this.#cross(trace, m, subject, this.#grant(target));
     const info = this.#header(source, m, subject.text);
     const header = crossing?.header(m, info) ?? info;
     const inner =
@@ -168,10 +178,19 @@ export class ServiceImport implements Receiver {
     return false;
   }
 
-  #cross(trace: MessageTrace, m: Message, subject: RewrittenSubject): TraceCrossing {
+  #grant({ text }: RewrittenSubject): ImportGrant {
+    return new ImportGrant(this.#importer, this.#spec, text);
+  }
+
+  #cross(
+    trace: MessageTrace,
+    m: Message,
+    subject: RewrittenSubject,
+    grant: ImportGrant,
+  ): TraceCrossing {
     const offer = this.#offer;
     const openWayBack = (via: Uint8Array): Response =>
-      responsesOf(this.#engine, this.#exporter).openTo(this.#importer, via, offer);
+      responsesOf(this.#engine, this.#exporter).openTo(this.#importer, via, offer, null, grant);
     return new TraceCrossing(trace, m, {
       to: this.#exporter,
       subject: subject.text,
