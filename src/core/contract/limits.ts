@@ -460,6 +460,7 @@ const OTHER_NOTICES = {
   "frond.confine": "reply subjects that their login may not subscribe to are removed",
   server_line:
     "messages, interest and queue groups whose names do not fit into one line do not go to other servers",
+  server_message: "larger replies of this server do not cross a route or gateway",
 } as const;
 
 type CamelCase<Name> = Name extends `${infer Head}_${infer Tail}`

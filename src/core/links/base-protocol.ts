@@ -77,9 +77,9 @@ export abstract class BaseProtocol {
       const limit = exceededLimit(engine, names);
       if (limit !== null) engine.limits.report(limit, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
-      // Send no -ERR to a route for a limit that only Frond has: the peer would close the route,
+      // Send -ERR on a shared link only where nats-server does: the peer may close the link,
       // reconnect and send the same subscription again.
-      if (limit === null || !link.kind.carriesManyAccounts)
+      if (!link.kind.carriesManyAccounts || (limit === null && link.route !== null))
         refuse(engine, link, "invalidSubscription");
       return;
     }

@@ -3,14 +3,16 @@ import { latin1Bytes } from "../bytes/ascii.ts";
 import type { AcceptedUser } from "../contract/contract.ts";
 import type { Link } from "../model/link/link.ts";
 import type { Verb } from "../protocol/verbs.ts";
+import { logFailure } from "../runtime/failure.ts";
 import { traceOperation } from "../runtime/log/protocol-trace.ts";
 import { refuse, send } from "../runtime/output/send.ts";
+import { largestMessage } from "../runtime/output/server-limits.ts";
 import { gotPong } from "../runtime/schedule/deadlines.ts";
 import { BaseProtocol } from "./base-protocol.ts";
 import type { LinksHost } from "./host.ts";
 
-/** The largest `max_payload` that a peer can have, plus room for the headers that it adds. */
-const MAX_PAYLOAD = 65 * 1024 * 1024;
+/** The errors about one account's message or interest. Their sender keeps the link open. */
+const ACCOUNT_ERROR = /^'(?:Permissions Violation for Publish |Invalid Subscription')/;
 const UPPER_C = 67;
 const LOWER_C = 99;
 
@@ -38,11 +40,31 @@ export abstract class TrustedProtocol extends BaseProtocol {
     return this.refuseFirst(link);
   }
 
-  /** Only a fixed maximum applies, because the peer has enforced its own `max_payload`. */
+  /** Only a wide maximum applies, because the peer has enforced its own `max_payload`. */
   checkSize(link: Link, size: number): boolean {
-    if (size <= MAX_PAYLOAD) return true;
+    if (size <= largestMessage(this.#engine)) return true;
     refuse(this.#engine, link, "maxPayload");
     return false;
+  }
+
+  /** HOT PATH. An exception costs only this message, because other accounts need the link. */
+  accept(link: Link): void {
+    try {
+      this.take(link);
+    } catch (error) {
+      const { message } = this;
+      this.#engine.router.reset();
+      message.begin(message.owned);
+      logFailure(this.#engine, link, "receive", error);
+    }
+  }
+
+  /** Delivers the complete message in `this.message`. */
+  protected abstract take(link: Link): void;
+
+  /** Whether the peer's `-ERR` must close the link. */
+  protected isFatal(link: Link, text: string): boolean {
+    return link.state !== "active" || !ACCOUNT_ERROR.test(text);
   }
 
   bare(link: Link, verb: Verb): void {

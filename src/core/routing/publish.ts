@@ -143,7 +143,8 @@ export function refusePublish(
 
 function refuse(engine: RoutingHost, link: Link, text: string, trace: MessageTrace | null): void {
   trace?.refused(text);
-  sendError(engine, link, text);
+  // The peer would close a route or gateway, which all accounts share.
+  if (!link.kind.carriesManyAccounts) sendError(engine, link, text);
 }
 
 function reservedSubject(engine: RoutingHost, link: Link, m: Message): boolean {

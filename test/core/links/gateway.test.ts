@@ -152,6 +152,40 @@ test("interest in unknown accounts is limited by max_pending", () => {
   equal(peer.link.shutdown.reason, "Maximum Subscriptions Exceeded");
 });
 
+test("one unknown account with much interest does not close the gateway", () => {
+  const { engine, outbound } = server({}, { maxPending: 200_000 });
+  const peer = outbound();
+  peer.send("RS+ SMALL a q 1\r\n");
+  for (let i = 0; i < 1000; i++) peer.send(`RS+ LARGE s${i} q 1\r\n`);
+  equal(peer.link.state, "active");
+  equal(engine.accounts.isKnown("LARGE"), false);
+  deepEqual(
+    ["SMALL", "LARGE"].map((name) => [...engine.account(name).sublist].length),
+    [1, 1000],
+  );
+});
+
+test("invalid interest gets no error, which would make the peer close the gateway", () => {
+  const peer = server().outbound();
+  peer.send("RS+ $G a.>.b q 1\r\n");
+  deepEqual([peer.take(), peer.link.state], ["", "active"]);
+});
+
+test("a leaf node's answer whose line is too long for the gateway is dropped", () => {
+  const { engine, outbound } = server();
+  const peer = outbound();
+  const place = { host: "127.0.0.1", port: 2, connectionType: "LEAFNODE" } as const;
+  const leaf = engine.open("leaf", place, 1000);
+  const answer = (length: number): string => {
+    const subject = `_GR_.${shortHash("B")}.${shortHash("NB")}.`.padEnd(length, "x");
+    engine.receive(leaf.id, Buffer.from(`LMSG ${subject} 0\r\n\r\n`), 1000);
+    return peer.take();
+  };
+  engine.receive(leaf.id, Buffer.from('CONNECT {"name":"leaf"}\r\n'), 1000);
+  match(answer(60_000), /^RMSG \$G _GR_/);
+  deepEqual([answer(65_534).length, leaf.state], [0, "active"]);
+});
+
 test("an unknown account is refused once, and announced when it is created", () => {
   const { engine, inbound } = server();
   const peer = inbound();

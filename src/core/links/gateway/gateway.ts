@@ -64,7 +64,7 @@ export class GatewayProtocol extends TrustedProtocol implements Protocol {
     this.#handshake.decided(link, verdict.ok);
   }
 
-  accept(link: Link): void {
+  protected take(link: Link): void {
     const m = this.message;
     const { gateway } = link;
     if (gateway === null) return;
@@ -101,8 +101,11 @@ export class GatewayProtocol extends TrustedProtocol implements Protocol {
     else if (verb === "INFO")
       this.#handshake.info(link, gateway, latin1ToUtf8(latin1(bytes, start, end)));
     else if (verb === "-ERR") {
-      gateway.lastError = logPeerError(engine, link, "Gateway", bytes, start, end);
-      engine.close(link, "Parse Error");
+      const text = logPeerError(engine, link, "Gateway", bytes, start, end);
+      if (this.isFatal(link, text)) {
+        gateway.lastError = text;
+        engine.close(link, "Parse Error");
+      }
     } else if (link.state !== "active" && !isBeforeInfo(link))
       refuse(engine, link, "authorization");
     else if (verb === "RMSG" || verb === "HMSG")
@@ -131,7 +134,7 @@ export class GatewayProtocol extends TrustedProtocol implements Protocol {
     if (gateway.spec !== null)
       return this.violation(link, "Received RMSG from gateway on outbound connection");
     this.#selectAccount(link, gateway, latin1(bytes, tokens.starts[0] ?? 0, tokens.ends[0] ?? 0));
-    // `accept` resets the flag, so the next line must set it again.
+    // `take` resets the flag, so the next line must set it again.
     if (gateway.isOfUnknown) this.message.isRepeatable = false;
     return true;
   }

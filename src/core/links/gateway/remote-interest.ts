@@ -18,6 +18,7 @@ import { endLoopThroughHub } from "./leaf-loops.ts";
 
 /** The memory of one remembered account, subject or subscription, without its names. */
 const ENTRY_BYTES = 400;
+const LARGE_ACCOUNT = 64 * 1024;
 const EVERYTHING = ">" as Latin1;
 
 const bytesOf = (name: string): number => ENTRY_BYTES + 2 * name.length;
@@ -66,8 +67,10 @@ export class RemoteInterest {
     const sid = keyOf(name, subject, queue);
     const account = this.#account(name);
     if (account === undefined) {
-      if (!remote.waiting.has(sid) && this.#charge(scope, sid))
-        remote.waiting.set(sid, { subject, queue, sid });
+      if (remote.waiting.has(sid)) return;
+      // Store it first, because the charge may create the account, which takes what is waiting.
+      remote.waiting.set(sid, { subject, queue, sid });
+      this.#charge(scope, sid);
     } else if (subject === account.lds) endLoopThroughHub(this.#engine, account, gateway.cluster);
     else this.#insert(link, { subject, queue, sid, account });
   }
@@ -157,6 +160,7 @@ export class RemoteInterest {
   #charge({ link, gateway }: Scope, name: string): boolean {
     const engine = this.#engine;
     gateway.accountBytes += bytesOf(name);
+    if (gateway.accountBytes > engine.options.maxPending) this.#createLarge(gateway);
     if (gateway.accountBytes <= engine.options.maxPending) return true;
     engine.log(
       "error",
@@ -165,6 +169,16 @@ export class RemoteInterest {
     );
     engine.close(link, "Maximum Subscriptions Exceeded");
     return false;
+  }
+
+  /** Creates the unknown accounts with much interest, so that their own limits apply to it. */
+  #createLarge(gateway: GatewayState): void {
+    const large = [...gateway.accounts.values()].filter(({ waiting }) => {
+      let bytes = 0;
+      for (const key of waiting.keys()) if ((bytes += bytesOf(key)) >= LARGE_ACCOUNT) return true;
+      return false;
+    });
+    for (const { name } of large) this.#engine.accounts.addPlaceholder(latin1ToUtf8(name));
   }
 }
 

@@ -39,7 +39,7 @@ import { enterAsAccount } from "../../routing/rewrite/leaf-identity.ts";
 import { mayAnswer, trackGatewayReply } from "../../routing/replies/reply-permissions.ts";
 import { gotPong } from "../../runtime/schedule/deadlines.ts";
 import { describeInfo, logPeerError } from "../../runtime/log/peer-text.ts";
-import { USUAL_LINE } from "../../routing/forward/server-frame.ts";
+import { USUAL_LINE } from "../../runtime/output/server-limits.ts";
 import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
 import type { LeafAcceptor } from "./acceptor.ts";
 import { levelForRtt, S2_MODES } from "./compression.ts";

@@ -95,16 +95,19 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     this.#handshake.decided(link, verdict.ok);
   }
 
-  accept(link: Link): void {
+  protected take(link: Link): void {
     const m = this.message;
     const { route } = link;
     if (route === null) return;
     m.queues ??= NO_QUEUES;
-    if (route.isUnknownAccount) route.isUnknownAccount = false;
-    else if (m.headerEnd !== 0 && mayAskForTrace(link, m))
-      acceptTraced(this.#engine, link, m, (from, view) => this.#deliver(from, view));
-    else this.#deliver(link, m);
-    route.origin = "";
+    try {
+      if (route.isUnknownAccount) route.isUnknownAccount = false;
+      else if (m.headerEnd !== 0 && mayAskForTrace(link, m))
+        acceptTraced(this.#engine, link, m, (from, view) => this.#deliver(from, view));
+      else this.#deliver(link, m);
+    } finally {
+      route.origin = "";
+    }
   }
 
   #deliver(link: Link, m: Message): void {
@@ -147,13 +150,15 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
       case "INFO":
         this.#handshake.info(link, latin1ToUtf8(latin1(bytes, start, end)));
         return false;
-      case "-ERR":
-        logPeerError(this.#engine, link, "Route", bytes, start, end);
+      case "-ERR": {
+        const text = logPeerError(this.#engine, link, "Route", bytes, start, end);
+        if (!this.isFatal(link, text)) return false;
         if (link.route !== null && latin1(bytes, start, end).includes(NO_DEDICATED_ROUTE)) {
           link.route.redial = null;
         }
         this.#engine.close(link, "Parse Error");
         return false;
+      }
       default:
         // A+ and A- mean something between gateways only.
         return false;
@@ -186,7 +191,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     route.origin = verb === "LMSG" ? (this.#origin = this.#token(bytes, 0, this.#origin)) : "";
     if (!route.isDedicated)
       this.#switchAccount(link, route, this.#token(bytes, first - 1, link.account.wireName));
-    // `accept` resets both, so the next line must set them again.
+    // `take` resets both, so the next line must set them again.
     if (route.origin !== "" || route.isUnknownAccount) this.message.isRepeatable = false;
     return true;
   }

@@ -12,7 +12,8 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { countOut, LINE_ROOM, MAX_RANGES } from "../deliver/deliver-one.ts";
 import type { ChosenGroups, Forwarder, ClusterRouting, RoutingHost } from "../host.ts";
-import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
+import { longestLine } from "../../runtime/output/server-limits.ts";
+import { hasLongLine } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
 
 /** A switch, because a lookup by name is slower once a message goes to links of two kinds. */
@@ -154,7 +155,7 @@ function groupsThatFit(
   link: Link,
   groups: readonly QueueGroup[],
 ): readonly QueueGroup[] | null {
-  const limit = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
+  const limit = longestLine(engine, link);
   const { account } = groups[0]?.subs[0] ?? groups[0]?.gateways[0] ?? source ?? link;
   const prefix = forwarderOf(engine, link).prefixLength(source, account);
   let room =

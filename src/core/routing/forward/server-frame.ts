@@ -3,6 +3,7 @@ import { copyBytes } from "../../bytes/put.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { Message } from "../../model/message.ts";
+import { USUAL_LINE } from "../../runtime/output/server-limits.ts";
 import { writeSizes } from "../deliver/deliver-one.ts";
 
 /**
@@ -47,9 +48,6 @@ export function writeToken(out: Uint8Array, at: number, text: string): number {
   out[at] = 32;
   return at + 1;
 }
-
-/** A peer does not announce its `max_control_line`. It is assumed to be ours, or this default. */
-export const USUAL_LINE = 4096;
 
 export function hasLongLine(m: Message): boolean {
   return m.payloadStart - m.subjectStart > USUAL_LINE;

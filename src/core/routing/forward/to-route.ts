@@ -16,6 +16,7 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Match } from "../../model/account/match.ts";
 import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
+import { fitsLine, largestMessage, longestLine } from "../../runtime/output/server-limits.ts";
 import {
   appendPayload,
   countOut,
@@ -32,6 +33,8 @@ import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 const UPPER_H = 72;
 const UPPER_L = 76;
 const UPPER_R = 82;
+/** Two lengths of nine digits, and the blanks between the arguments. */
+const SIZES_AND_BLANKS = 23;
 
 export const TO_ROUTE: Forwarder = {
   isEcho: isRouteEcho,
@@ -133,11 +136,15 @@ function writeIfExported(
   const isDedicated = route !== null && route.isDedicated;
   let origin = m.imported === IMPORTED_NOT && route?.knowsOrigins === true ? originOf(source) : "";
   if (origin === NO_CLUSTER && route?.knowsNameless !== true) origin = "";
+  const name = isDedicated ? "" : account.wireName;
+  const prefix = name.length + origin.length;
+  const line = prefix + m.payloadStart - m.subjectStart + LINE_ROOM;
+  const isUnusual = m.size >= MIN_SLICE_SIZE || line > longestLine(engine, link);
+  if (isUnusual && !fits(engine, link, account, m, prefix)) return 0;
   if (m.headerEnd !== 0 && !link.headers) {
     writeWithoutHeaders(link, m, account, origin, groups);
   } else {
     const isSliced = m.size >= MIN_SLICE_SIZE;
-    const name = isDedicated ? "" : account.wireName;
     let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM + name.length;
     if (groups !== null) for (const group of groups) room += group.name.length + 1;
     const slab = out.reserve(room + origin.length);
@@ -164,6 +171,21 @@ function writeIfExported(
     traceDelivery(engine, link, m, null, groups, names.join(" "));
   }
   return 1;
+}
+
+/** The last check of a frame, on every path to a shared link. Queue groups were checked before. */
+function fits(
+  engine: RoutingHost,
+  link: Link,
+  account: Account,
+  m: Message,
+  prefix: number,
+): boolean {
+  const names = m.subjectEnd - m.subjectStart + m.replyEnd - m.replyStart;
+  if (!fitsLine(engine, link, account, prefix + names + SIZES_AND_BLANKS)) return false;
+  if (m.size <= largestMessage(engine)) return true;
+  engine.limits.report("server_message", account.name);
+  return false;
 }
 
 /** Strips the headers for a peer that does not support them. */

@@ -6,6 +6,7 @@ import type { Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { send } from "./send.ts";
+import { mayAnnounce } from "./server-limits.ts";
 
 /** Announces the changes in an account. Plain interest waits until the account's list has begun. */
 export function announceToGateways(engine: OutputHost, account: Account): void {
@@ -25,6 +26,9 @@ export function writeGatewayInterest(
 ): void {
   const head = `RS${isAnnounced ? "+" : "-"} ${account.wireName} `;
   const weight = isQueue && isAnnounced ? " 1" : "";
+  const subject = (isQueue ? key.slice(0, key.indexOf(" ")) : key) as Latin1;
+  const length = head.length - "RS+ ".length + key.length + weight.length;
+  if (!mayAnnounce(engine, link, account, subject, length)) return;
   send(engine, link, head, key, `${weight}\r\n`);
   if (engine.options.trace)
     traceOperation(engine, link, "->>", latin1ToUtf8(`${head}${key}${weight}` as Latin1));

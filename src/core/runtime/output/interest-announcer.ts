@@ -18,6 +18,7 @@ import {
 } from "../../model/interest/interest.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
+import { fitsLine } from "./server-limits.ts";
 
 /**
  * Above this number of leaf links in an account, their interest changes are batched for `DELAY`.
@@ -154,6 +155,8 @@ export class Announcer {
     const length = line?.bytes.length ?? text.length;
     // Long subjects use more of the step's work budget.
     effort.steps += length >> 4;
+    // Another account's import can make the subject too long.
+    if (!fitsLine(engine, link, link.account, length - "LS+ \r\n".length)) return;
     const output = link.paced;
     const out = output === null ? link.out : output.controlBox(link, engine.output.pool);
     const slab = out.reserve(length);

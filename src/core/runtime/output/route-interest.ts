@@ -13,6 +13,7 @@ import type { SubjectFilter } from "../../model/link/permissions.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { flushNow } from "./flush.ts";
 import { send } from "./send.ts";
+import { mayAnnounce } from "./server-limits.ts";
 
 const READ_AT_ONCE = 64 * 1024;
 
@@ -188,6 +189,8 @@ function write(
   if (origin !== "" && (weight > 0 || route.endsOrigins)) head += `${origin} `;
   if (!route.isDedicated) head += `${account.wireName} `;
   const group = queue === "" ? "" : weight > 0 ? ` ${queue} ${weight}` : ` ${queue}`;
+  const length = head.length - "RS+ ".length + subject.length + group.length;
+  if (!mayAnnounce(engine, link, account, subject, length)) return;
   send(engine, link, head, subject, `${group}\r\n`);
   if (engine.options.trace) {
     const line = `${head}${subject}${group}` as Latin1;
