@@ -14,7 +14,7 @@ type List = (t: running.Cleanup) => string[] | Promise<string[]>;
 export const LISTS: Readonly<Record<string, List>> = {
   api: apiNames,
   exports: exportNames,
-  options: tables.optionNames,
+  options: () => [...tables.optionNames(), ...source.optionWords()],
   defaults: tables.defaults,
   environment: source.environmentNames,
   commands: tables.commandNames,
@@ -23,12 +23,18 @@ export const LISTS: Readonly<Record<string, List>> = {
   "monitoring-parameters": source.queryParameters,
   "monitoring-members": async (t) => [
     ...source.monitoringMembers(),
+    ...source.dialCauses(),
+    ...tables.limitNames(),
     ...(await running.answeredMembers(t)),
   ],
   metrics: async (t) => [...source.metricNames(), ...(await running.metricNames(t))],
   "system-subjects": running.systemSubjects,
   "service-routes": running.serviceRoutes,
-  protocols: async (t) => [...tables.protocolNames(), ...(await running.infoMembers(t))],
+  protocols: async (t) => [
+    ...tables.protocolNames(),
+    ...source.jetStreamMembers(),
+    ...(await running.infoMembers(t)),
+  ],
   headers: source.headerNames,
   fleets: tables.fleetNames,
   deployment: deploymentNames,

@@ -5,6 +5,8 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
+import { fleetMetrics } from "../../../src/cli/frond/commands/fleet/streams/metrics.ts";
+import { problemOf } from "../../../src/fleet/contract/problems.ts";
 import { ENDPOINT_PATHS } from "../../../src/monitoring/endpoints.ts";
 import type { Server } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -105,6 +107,35 @@ async function settledServers(t: Cleanup): Promise<Server[]> {
   return servers;
 }
 
+/** What `frond fleet serve` reports of a fleet in which every metric has a value. */
+function officeMetrics(): string {
+  const time = new Date(1000).toISOString();
+  const device = {
+    name: "pump",
+    state: "offline",
+    last_seen: time,
+    status_time: time,
+    jwt_expires: time,
+    waiting: 1,
+    queued: 1,
+    discarded: 1,
+    backlog: { msgs: 1, bytes: 1, oldest_age: 1 },
+    problems: [problemOf("discards", "")],
+  };
+  const problems = [problemOf("stream_full", "")];
+  const fleet = {
+    now: 2000,
+    gaps: [],
+    devices: [device],
+    problems,
+    retention: { span: 1, expected: 1 },
+  };
+  const sensors = new Map([
+    ["pump", { last_reading_age: 1, silent_sensors: 1, unchecked_subjects: 1 }],
+  ]);
+  return fleetMetrics(fleet as never, { done: 1 } as never, sensors as never);
+}
+
 export async function metricNames(t: Cleanup): Promise<string[]> {
   const texts: string[] = [];
   for (const server of await settledServers(t))
@@ -112,7 +143,7 @@ export async function metricNames(t: Cleanup): Promise<string[]> {
   const rig = await Rig.start(t as TestContext);
   await rig.account();
   texts.push((await rig.ask("GET", "/metrics")).text);
-  return texts.flatMap(metricsIn);
+  return [...texts.flatMap(metricsIn), ...metricsIn(officeMetrics()).map((one) => `office ${one}`)];
 }
 
 export async function answeredMembers(t: Cleanup): Promise<string[]> {

@@ -143,6 +143,33 @@ export function serviceCases(): string[] {
   });
 }
 
+/** The keys and words that options with a parser of their own accept, such as `resolver` and `permissions`. */
+export function optionWords(): string[] {
+  return [...nodesIn(/^config\/tables\//)].flatMap(([node]) => {
+    // A switch over the kind of a value names no word of the file.
+    if (!ts.isCaseClause(node) || /\.(kind|type)$/.test(node.parent.parent.expression.getText()))
+      return [];
+    const word = patternOf(node.expression);
+    return /^\w+$/.test(word) ? `word ${word}` : [];
+  });
+}
+
+/** The members that JetStream reads and writes. Only those are written with an underscore. */
+export function jetStreamMembers(): string[] {
+  return [...nodesIn(/^(jetstream\/(?!store|migration)|server\/jetstream\/)/)].flatMap(([node]) => {
+    const name = ts.isObjectLiteralElement(node) ? node.name?.getText() : undefined;
+    return /^[a-z]+(_[a-z\d]+)+$/.test(name ?? "") ? `JetStream member ${name}` : [];
+  });
+}
+
+/** The values of `last_cause`. */
+export function dialCauses(): string[] {
+  return [...nodesIn(/^core\/contract\//)].flatMap(([node]) => {
+    if (!ts.isTypeAliasDeclaration(node) || node.name.text !== "DialCause") return [];
+    return [...nodesOf(node)].filter(ts.isStringLiteral).map(({ text }) => `cause ${text}`);
+  });
+}
+
 /** The headers of messages. */
 export function headerNames(): string[] {
   return [...nodesIn(/./)].flatMap(

@@ -5,6 +5,8 @@ import { VERBS } from "../../../src/cli/frond/verbs.ts";
 import { FLAGS } from "../../../src/cli/server/flags.ts";
 import { FROND_SETTING_DOCS } from "../../../src/config/frond-settings.ts";
 import { describeOptions } from "../../../src/config/index.ts";
+import { snakeCase } from "../../../src/config/tables/rows.ts";
+import { LIMIT_NOTICES } from "../../../src/core/contract/limits.ts";
 import { CLOSED_STATES } from "../../../src/core/contract/closed-state.ts";
 import { WIRE_ERRORS } from "../../../src/core/protocol/errors.ts";
 import * as verbs from "../../../src/core/protocol/verbs.ts";
@@ -13,6 +15,7 @@ import * as fleet from "../../../src/fleet/contract/names.ts";
 import { PROBLEM_MEANINGS, problemOf } from "../../../src/fleet/contract/problems.ts";
 import { READINGS_STREAM, readingsPrefix } from "../../../src/fleet/contract/readings.ts";
 import { API_ERRORS } from "../../../src/jetstream/base/error-table.ts";
+import { ServiceBlock } from "../../../src/service/options.ts";
 
 type Option = ReturnType<typeof describeOptions>[number]["options"][number];
 
@@ -51,6 +54,17 @@ export function optionNames(): string[] {
   ];
 }
 
+/** The settings of a block of `service.conf`, with their values. */
+function settingsOf(path: string, value: unknown): string[] {
+  // The wording of this text may change.
+  if (path === "service.install_hint") return [path];
+  if (typeof value !== "object" || value === null) return [`${path} = ${String(value)}`];
+  const below = Object.entries(value).flatMap(([key, one]) =>
+    settingsOf(`${path}.${snakeCase(key)}`, one),
+  );
+  return below.length > 0 ? below : [`${path} = none`];
+}
+
 /** The default of every option and `frond.` key, and of each flag of `frond` that has one. */
 export function defaults(): string[] {
   return [
@@ -58,6 +72,7 @@ export function defaults(): string[] {
       .filter(([, { block }]) => block === null)
       .map(([path, { name, fallback }]) => `${path}${name} = ${fallback || "none"}`),
     ...FROND_SETTING_DOCS.map((row) => `server_metadata.${row.key} = ${row.default}`),
+    ...settingsOf("service", new ServiceBlock().options),
     ...allCommands().flatMap(([path, { options }]) =>
       options
         .filter(({ defaultValue }) => defaultValue !== undefined)
@@ -96,6 +111,9 @@ export function protocolNames(): string[] {
     ...Object.values(API_ERRORS).map((row) => `JetStream error ${Object.values(row).join(" ")}`),
   ];
 }
+
+/** The limits that `/linkz` and the metrics name when they are reached. */
+export const limitNames = (): string[] => Object.keys(LIMIT_NOTICES).map((name) => `limit ${name}`);
 
 /** A fleet's streams, subjects, permissions and problem codes. `api.txt` has the states of requests. */
 export function fleetNames(): string[] {
