@@ -2,6 +2,7 @@
 import { friendlyBytes, utf8Bytes } from "../../core/index.ts";
 import { folderName, MalformedError, readHint, replaceFile } from "../../storage/index.ts";
 import {
+  onDiskFailure,
   StorageError,
   textOf,
   type Disk,
@@ -48,7 +49,7 @@ export function* importForeignStreams(
   const unreadable: Unreadable[] = [];
   const claimed = new Set<string>();
   for (const account of foreignAccounts(disk)) {
-    for (const name of foreignNames(disk, `${account}/streams`)) {
+    for (const name of streamNamesOf(disk, host, storage, account)) {
       // nats-server marks a stream as deleted by a dot before its name.
       if (name.startsWith(".")) continue;
       let stream: ForeignStream | null = null;
@@ -70,7 +71,27 @@ export function* importForeignStreams(
     if (!wasImported(disk, storage, found, claimed)) throw refusal(disk, found, found.error);
     const place = disk.describe(`${found.account}/streams/${found.name}`);
     const text = `${place} is ignored, because Frond has taken over stream '${found.account} > ${found.name}'`;
-    host.log("warn", `  ${text}. The old folder cannot be read: ${found.error.message}`);
+    host.log("warn", `  ${text}. Its import cannot be checked: ${found.error.message}`);
+  }
+}
+
+/** An unreadable folder hides which streams it has. It counts as a leftover if the account was imported. */
+function streamNamesOf(
+  disk: Disk,
+  host: StorageHost,
+  storage: StreamStorage,
+  account: string,
+): string[] {
+  try {
+    return foreignNames(disk, `${account}/streams`);
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error;
+    const { receipts, isWhole } = receiptsOf(disk, `${account} > `);
+    const isKnown = (name: string): boolean => name === account || name === folderName(account);
+    if (receipts.length === 0 || !(isWhole || storage.accounts().some(isKnown))) throw error;
+    const text = `${disk.describe(account)} is ignored, because Frond has taken over account '${account}'`;
+    host.log("warn", `  ${text}. Its import cannot be checked: ${error.message}`);
+    return [];
   }
 }
 
@@ -109,9 +130,7 @@ function wasImported(
   { account, name, stream }: Unreadable,
   claimed: Set<string>,
 ): boolean {
-  const start = `${account} > ${name} `;
-  const prefix = readablePart(start);
-  const isWhole = prefix !== readablePart(`${start}0`);
+  const { receipts, isWhole } = receiptsOf(disk, `${account} > ${name} `);
   const isOwn = (path: string): boolean => {
     if (claimed.has(path) || path.includes(".", RECEIPTS.length)) return false;
     const receipt = isWhole ? null : readHint(disk, path);
@@ -119,13 +138,21 @@ function wasImported(
       isWhole || (receipt !== null && stream !== null && textOf(receipt) === fingerprintOf(stream))
     );
   };
-  const receipt = disk
-    .list(RECEIPTS)
-    .filter((file) => file.startsWith(prefix))
-    .map((file) => `${RECEIPTS}/${file}`)
-    .find(isOwn);
+  const receipt = receipts.find(isOwn);
   if (receipt !== undefined) claimed.add(receipt);
   return receipt !== undefined || storage.recover(account).some((one) => one.name === name);
+}
+
+/** The readable receipts whose name may begin with `start`. `isWhole`: their file names hold all of it. */
+function receiptsOf(disk: Disk, start: string): { receipts: string[]; isWhole: boolean } {
+  const prefix = readablePart(start);
+  const isWhole = prefix !== readablePart(`${start}0`);
+  try {
+    const files = disk.list(RECEIPTS).filter((file) => file.startsWith(prefix));
+    return { receipts: files.map((file) => `${RECEIPTS}/${file}`), isWhole };
+  } catch (error) {
+    return onDiskFailure(error, { receipts: [], isWhole });
+  }
 }
 
 const readablePart = (name: string): string => folderName(name).replace(/-\w+$/, "");
@@ -166,7 +193,13 @@ function* importOnce(
   }
   if (existing === undefined && stream.hasBlockIndexes)
     yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
-  yield* replaceFile(disk, path, utf8Bytes(fingerprint));
+  try {
+    yield* replaceFile(disk, path, utf8Bytes(fingerprint));
+  } catch (error) {
+    if (existing === undefined || !(error instanceof StorageError)) throw error;
+    const what = `Cannot record the import of stream '${stream.label}'`;
+    host.log("warn", `  ${what}: ${error.message}. The next start tries again`);
+  }
 }
 
 /** Leaves a stream alone that was deleted, or created again under the same name. */

@@ -88,6 +88,38 @@ test("the damaged leftover of an imported stream does not stop the start", () =>
   }
 });
 
+test("unreadable receipts do not stop the start while Frond has each of the old streams", () => {
+  const { h, start } = withFolder();
+  start();
+  forbid(h, "frond.store/imported");
+  match(start(), /^(?!refused)[^]*LOG is ignored/);
+  checkStream(h, "LOG");
+  h.api("STREAM.DELETE.KEYS");
+  match(start(), /^refused: .*streams\/KEYS: permission denied/);
+});
+
+test("a lost receipt that cannot be written again does not stop the start", () => {
+  const { h, start } = withFolder();
+  start();
+  h.disk.remove("frond.store/imported", () => {});
+  h.disk.isReadOnly = true;
+  match(start(), /^(?!refused)[^]*Cannot record the import of stream 'A > LOG'/);
+  checkStream(h, "LOG");
+});
+
+test("the unreadable folder of an imported account does not stop the start", () => {
+  for (const account of ["A", "A".repeat(56)]) {
+    const { h, start } = withFolder();
+    if (account !== "A") h.disk.rename("A", account);
+    start();
+    forbid(h, account);
+    match(start(), /^(?!refused)[^]*A is ignored/);
+    h.disk.write(`${account}B/streams/S/meta.inf`, 0, new Uint8Array(1), () => {});
+    forbid(h, `${account}B`);
+    match(start(), /^refused: permission denied/);
+  }
+});
+
 test("the receipt of another stream does not excuse a damaged one, however long the names are", () => {
   for (const account of ["A", "A".repeat(56)]) {
     const { h, start } = withFolder();
