@@ -19,7 +19,7 @@ import {
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
 import { BackgroundSyncs } from "./background-syncs.ts";
 import { ConsumerChanges } from "./consumer-changes.ts";
-import { listFolder, vacateFolder } from "./folders.ts";
+import { checkIsFolder, listFolder, vacateFolder } from "./folders.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
 import { recoverAsset, recoverAssets, type Shelf } from "./recovery.ts";
@@ -92,7 +92,10 @@ export class StreamCatalog implements StreamStorage {
 
   recover(account: string): Recovered<LogMessageStore>[] {
     const { disk } = this.#options;
-    return disk ? recoverAssets(this.#shelf(disk, account)) : [];
+    if (!disk) return [];
+    const found = recoverAssets(this.#shelf(disk, account));
+    if (found.length === 0) checkIsFolder(disk, STREAMS);
+    return found;
   }
 
   reopen(account: string, name: string): Recovered<LogMessageStore> | null {
