@@ -11,9 +11,9 @@ import { isUntried } from "../../storage/index.ts";
 import { recoverConsumers } from "../consumer/index.ts";
 import { attachSourcing } from "../sourcing/index.ts";
 import type { MessageStore, Recovered, StreamStorage } from "../store/index.ts";
-import { decodeStreamMeta, type StreamMeta } from "../stream/meta.ts";
+import { decodeStreamMeta, type StreamMeta, subjectsInMeta } from "../stream/meta.ts";
 import { skipSequencesOfSessions } from "../stream/mqtt-sessions.ts";
-import type { OfflineAssets } from "../stream/offline.ts";
+import type { OfflineAsset, OfflineAssets } from "../stream/offline.ts";
 import type { Stream, StreamOwner } from "../stream/stream.ts";
 
 /** What recovery needs of the account. */
@@ -24,6 +24,11 @@ interface RecoveringAccount extends StreamOwner {
 }
 
 type Found = Recovered<MessageStore>;
+
+function offlineStream(found: Found, reason: string): OfflineAsset {
+  const subjects = found.store === null ? undefined : subjectsInMeta(found.store.meta);
+  return { reason, subjects, destroy: () => found.destroy() };
+}
 
 export class StreamRecovery {
   readonly #account: RecoveringAccount;
@@ -104,7 +109,7 @@ export class StreamRecovery {
     const { host, name, offline, server } = this.#account;
     const text = `Stream '${name} > ${found.name}' is opened again, without its saved index`;
     host.log("warn", `  ${text}, because its start has failed: ${stackOf(cause)}`);
-    const waiting = { reason: messageOf(cause), destroy: () => found.destroy() };
+    const waiting = offlineStream(found, messageOf(cause));
     offline.set(found.name, waiting);
     this.#abandon(found, () => {
       if (offline.get(found.name) !== waiting) return;
@@ -117,7 +122,7 @@ export class StreamRecovery {
   #putOffline(found: Found, reason: string): null {
     const { host, name, offline } = this.#account;
     host.log("error", `  Stream '${name} > ${found.name}' is offline: ${reason}`);
-    offline.set(found.name, { reason, destroy: () => found.destroy() });
+    offline.set(found.name, offlineStream(found, reason));
     this.#abandon(found);
     return null;
   }

@@ -205,7 +205,11 @@ function matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
 function* names(call: ApiCall): Task<JsonObject> {
   const { offset, subject } = call.decodeOptional(LIST_REQUEST);
   const all = (yield* matchingStreams(call, subject)).map((stream) => stream.name);
-  if (subject === "") all.push(...call.account().offline.keys());
+  // A spool that found no stream would let a subscriber confirm the messages of an offline one.
+  const isUnserved = all.length === 0;
+  for (const [name, { subjects }] of call.account().offline)
+    if (subject === "" || (subjects?.some((own) => textsCollide(own, subject)) ?? isUnserved))
+      all.push(name);
   const { items, ...paging } = page(yield* sorted(all, compareNames), offset, NAMES_PAGE_SIZE);
   return { ...paging, streams: items.length === 0 ? null : items };
 }

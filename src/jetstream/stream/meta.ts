@@ -1,5 +1,5 @@
 /** The stored metadata of a stream: `{"version":1,"created":"<RFC 3339>","config":{...}}`. */
-import { writeJson } from "../../core/index.ts";
+import { json, writeJson } from "../../core/index.ts";
 import { decode, int32, record, time } from "../base/codec.ts";
 import { API_LEVEL } from "../base/constants.ts";
 import { requiredLevelOf } from "../base/names.ts";
@@ -7,6 +7,9 @@ import { STREAM_CONFIG, type StreamConfig } from "./config.ts";
 
 const VERSION = 1;
 const META = record("StreamMeta", { version: int32, created: time, config: STREAM_CONFIG });
+const SUBJECTS = json.struct("StreamMeta", {
+  config: json.record("StreamConfig", { subjects: json.listOf(json.string) }),
+});
 
 export interface StreamMeta {
   readonly config: StreamConfig;
@@ -32,4 +35,10 @@ export function decodeStreamMeta(text: string): StreamMeta {
   const { placement } = meta.config;
   if (placement?.cluster === "" && placement.tags.length === 0) meta.config.placement = undefined;
   return meta;
+}
+
+/** The subjects, also of a stream that this server cannot serve. Undefined if the text is malformed. */
+export function subjectsInMeta(text: string): readonly string[] | undefined {
+  const read = json.readStruct(text, SUBJECTS);
+  return read.ok ? read.value.config?.subjects : undefined;
 }

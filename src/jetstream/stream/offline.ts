@@ -3,6 +3,8 @@ import { folderName } from "../../storage/index.ts";
 
 export interface OfflineAsset {
   readonly reason: string;
+  /** A stream's subjects, if its configuration could be read. */
+  readonly subjects?: readonly string[] | undefined;
   destroy(): void;
 }
 

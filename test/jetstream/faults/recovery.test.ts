@@ -214,6 +214,18 @@ test("no stream of an account whose folder cannot be listed is 'not found'", (t)
   deepEqual(h.js.storage.accounts(), ["A"]);
 });
 
+test("a lookup by subject names an offline stream that may store it", (t) => {
+  const h = filled();
+  const names = (subject: string) => h.api("STREAM.NAMES", { subject }).streams;
+  loseInode(t, h, (path) => path === `${FOLDER}/consumers`);
+  h.restart();
+  t.mock.restoreAll();
+  deepEqual(["s.a", "z", "other", ">"].map(names), [["S"], ["Z"], null, ["S", "Z"]]);
+  loseInode(t, h, (path) => path === FOLDER);
+  h.restart();
+  deepEqual(["s.a", "z", "other", ">"].map(names), [["S"], ["Z"], ["S"], ["Z"]]);
+});
+
 test("an unreadable stream is offline under a name that its folder holds only in part", (t) => {
   const name = "N".repeat(100);
   const h = new Harness();
@@ -226,7 +238,7 @@ test("an unreadable stream is offline under a name that its folder holds only in
   equal(create(h, name).did_create, true);
 });
 
-for (const path of [FOLDER, `${FOLDER}/consumers`, ACCOUNT])
+for (const path of [FOLDER, `${FOLDER}/consumers`, ACCOUNT, "frond.store/streams"])
   test(`a file in the place of ${path.slice(path.lastIndexOf("/") + 1)} is not taken for an empty folder`, () => {
     const h = filled();
     h.clock.wait((done) => h.js.stop(done));
