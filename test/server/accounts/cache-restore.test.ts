@@ -13,14 +13,15 @@ import { credsFile, Operator, present, push, request, seconds, user } from "../o
 import { logged, until } from "../peers.ts";
 
 const operator = new Operator();
+const NOW = seconds();
 const ACCOUNT = new Key("account");
-const issue = (age: number, nats = {}) => operator.token(ACCOUNT, nats, { iat: seconds() - age });
+const issue = (age: number, nats = {}) => operator.token(ACCOUNT, nats, { iat: NOW - age });
 const JWT = issue(3600);
 const DELETION = token(
   operator.key,
   operator.key.public,
   { accounts: [ACCOUNT.public] },
-  { iat: seconds() },
+  { iat: NOW },
 );
 const LOOKUP = `$SYS.REQ.ACCOUNT.${ACCOUNT.public}.CLAIMS.LOOKUP`;
 const inSystem = { account: operator.system.public };
@@ -37,7 +38,7 @@ async function admits(t: TestContext, server: Server): Promise<boolean> {
 /** A folder in which 0.9.0 has recorded the deletion. */
 function recorded(): string {
   const dir = directory();
-  const text = `{"version":1,"accounts":{"${ACCOUNT.public}":${seconds()}}}\n`;
+  const text = `{"version":1,"accounts":{"${ACCOUNT.public}":${NOW}}}\n`;
   writeFileSync(join(dir, "deletions.json"), text);
   return dir;
 }

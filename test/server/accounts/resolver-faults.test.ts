@@ -17,12 +17,12 @@ import { Operator, outcome, present, request, seconds, user } from "../operators
 import { logged, until } from "../peers.ts";
 
 const operator = new Operator();
+const NOW = seconds();
 const REVOKED = new Key("user");
 const inSystem = { account: operator.system.public };
-const issue = (key: Key, age: number, nats = {}) =>
-  operator.token(key, nats, { iat: seconds() - age });
+const issue = (key: Key, age: number, nats = {}) => operator.token(key, nats, { iat: NOW - age });
 const deletion = (key: Key, age: number) =>
-  token(operator.key, operator.key.public, { accounts: [key.public] }, { iat: seconds() - age });
+  token(operator.key, operator.key.public, { accounts: [key.public] }, { iat: NOW - age });
 
 function account(name: string, key = new Key("account")) {
   const revoking = { revocations: { [REVOKED.public]: seconds() + 3600 } };
@@ -41,7 +41,7 @@ const ALL = [...LIVE, SET_ASIDE, REMOVED];
 const FILES = {
   ...Object.fromEntries(LIVE.map(({ file, stored }) => [file, stored])),
   [`${SET_ASIDE.file}.deleted`]: deletion(SET_ASIDE.key, 150),
-  "deletions.json": `{"version":1,"accounts":{"${REMOVED.key.public}":${seconds() - 150}}}`,
+  "deletions.json": `{"version":1,"accounts":{"${REMOVED.key.public}":${NOW - 150}}}`,
 };
 
 /** The only faults that may stop a start. docs/operations.md lists them. */
