@@ -23,7 +23,7 @@ const messageOf = (/** @type {unknown} */ error) =>
 function sourceUrl(text) {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || !/^(https?|file):$/.test(url.protocol) || /[?#]/.test(url.href))
-    throw new Error("--url must be the address of a folder, such as http://hub.example.com/apt");
+    throw new Error("--url must be the address of a folder, such as http://apt.example.com/apt");
   if (url.username !== "" || url.password !== "")
     throw new Error("--url is published, so put its login into /etc/apt/auth.conf.d on devices");
   return url.href;

@@ -1,10 +1,12 @@
 /** Writes a Debian package: an `ar` archive of a version, a control archive and a data archive. */
+import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { gzipSync } from "node:zlib";
 import { packTar } from "modern-tar";
 import { manualFiles } from "./manual-files.mjs";
+import { updaterFiles } from "./updater-files.mjs";
 
 /** @typedef {{ path: string, body?: Buffer, mode?: number, linkname?: string }} Entry */
 
@@ -14,6 +16,7 @@ export const DEBIAN_ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
 const { DEBFULLNAME, DEBEMAIL } = process.env;
 const MAINTAINER = `${DEBFULLNAME || "The Frond project"} <${DEBEMAIL || "noreply@frond.invalid"}>`;
 const CONFIG = "etc/frond/server.conf";
+const NEEDRESTART_CONFIG = "etc/needrestart/conf.d/frond.conf";
 const NAME_SCRIPT = "usr/lib/frond/name-device";
 /**
  * The name is not in the configuration file, because dpkg would ask about that at an upgrade. Even
@@ -23,6 +26,9 @@ const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironment=FROND_DEFAULT_NAME=\n
 
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
 
+/** @type {{ version: string, description: string }} */
+const MANIFEST = JSON.parse(String(read("../../package.json")));
+
 const compressed = (/** @type {string | Buffer} */ text) => gzipSync(text, { level: 9 });
 
 /** The pages stay uncompressed, so that their links and the paths in messages work. */
@@ -31,6 +37,25 @@ const manual = () =>
     path: `usr/share/doc/frond/${path}`,
     body: read(`../../${path}`),
   }));
+
+const maintenance = () => [
+  ...updaterFiles().map(({ name, body }) => ({
+    path: `usr/lib/frond/updater/${name}`,
+    body,
+    mode: name === "main.sh" ? 0o755 : 0o644,
+  })),
+  {
+    path: "usr/lib/frond/maintenance.sh",
+    body: read("../../examples/fleet/maintenance.sh"),
+    mode: 0o755,
+  },
+  {
+    path: "usr/lib/frond/replace-old-script",
+    body: read("debian/replace-old-script"),
+    mode: 0o755,
+  },
+  { path: NEEDRESTART_CONFIG, body: read("debian/needrestart.conf") },
+];
 
 const changelog = (/** @type {string} */ version) => `frond (${version}) unstable; urgency=medium
 
@@ -44,9 +69,9 @@ const changelog = (/** @type {string} */ version) => `frond (${version}) unstabl
  * @param {string} arch
  * @param {string} from the folder of the executables
  * @param {string} into
+ * @param {string} version
  */
-export async function writeDeb(arch, from, into) {
-  const { version, description } = JSON.parse(String(read("../../package.json")));
+export async function writeDeb(arch, from, into, version = MANIFEST.version) {
   const unit = String(read("../../examples/deploy/frond.service"));
   const files = [
     { path: "usr/bin/frond-server", body: readFileSync(join(from, "frond-server")), mode: 0o755 },
@@ -63,6 +88,7 @@ export async function writeDeb(arch, from, into) {
       ),
     },
     ...manual(),
+    ...maintenance(),
     { path: NAME_SCRIPT, body: read("debian/name-device"), mode: 0o755 },
     { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },
   ];
@@ -72,10 +98,10 @@ Architecture: ${DEBIAN_ARCHITECTURES[arch]}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(files.reduce((sum, { body }) => sum + body.length, 0) / 1024)}
 Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd, procps
-Recommends: ca-certificates
+Recommends: ca-certificates, zstd
 Section: net
 Priority: optional
-Description: ${description.replace(/^An? /, "")}
+Description: ${MANIFEST.description.replace(/^An? /, "")}
  This package has the server, its systemd unit and the command line client.
  The manual is in /usr/share/doc/frond/docs.
 `;
@@ -91,7 +117,7 @@ Description: ${description.replace(/^An? /, "")}
     "debian-binary": Buffer.from("2.0\n"),
     "control.tar.gz": await tarGz([
       { path: "control", body: Buffer.from(control) },
-      { path: "conffiles", body: Buffer.from(`/${CONFIG}\n`) },
+      { path: "conffiles", body: Buffer.from(`/${CONFIG}\n/${NEEDRESTART_CONFIG}\n`) },
       { path: "md5sums", body: Buffer.from(sums.join("")) },
       ...scripts,
     ]),
@@ -121,7 +147,15 @@ async function tarGz(entries) {
     const header = { ...owner, name: `./${path}`, size: body?.length ?? 0, mode };
     all.push(linkname ? { header: { ...header, type: "symlink", linkname } } : { header, body });
   }
-  return gzipSync(await packTar(all));
+  return gzipForPatches(await packTar(all));
+}
+
+/** With `--rsyncable`, unchanged input gives unchanged output, so patches stay small. @param {Uint8Array} tar */
+function gzipForPatches(tar) {
+  const done = spawnSync("gzip", ["--rsyncable", "--no-name"], { input: tar, maxBuffer: Infinity });
+  if (done.status === 0) return done.stdout;
+  console.error("warning: without GNU gzip, devices cannot get this package as a small patch");
+  return gzipSync(tar);
 }
 
 /** @param {Record<string, Buffer>} members */

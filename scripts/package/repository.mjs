@@ -16,6 +16,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { DEBIAN_ARCHITECTURES } from "./deb.mjs";
+import { addPatches, isPatchName, PATCHES } from "./patches.mjs";
+import { updaterFiles } from "./updater-files.mjs";
 
 export const KEY_ADVICE = `To make a signing key, run this once, and back up ~/.gnupg:
 
@@ -113,7 +115,7 @@ function write(file, content) {
 }
 
 /**
- * Returns the index files by their paths, with the signature last.
+ * Returns the patches and the index files by their paths, with the signature last.
  * @param {Map<string, string>} pool the file for each path in the repository
  * @param {string} key
  */
@@ -130,7 +132,9 @@ function signedIndex(pool, key) {
     // For a link with a short target, apt-ftparchive would list the target's path.
     for (const [path, file] of pool) copyFileSync(file, join(cwd, path));
     for (const arch of ARCHITECTURES) {
-      const list = run("apt-ftparchive", ["--arch", arch, "packages", "pool"], { cwd });
+      const plain = run("apt-ftparchive", ["--arch", arch, "packages", "pool"], { cwd });
+      const { list, patches } = addPatches(String(plain), cwd, warn);
+      for (const [path, content] of patches) files.set(path, content);
       add(`main/binary-${arch}/Packages`, list);
       add(`main/binary-${arch}/Packages.gz`, gzipSync(list));
     }
@@ -144,6 +148,26 @@ function signedIndex(pool, key) {
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
+}
+
+/**
+ * Writes the patches and the index, and then deletes the patches that it no longer lists.
+ * @param {string} folder
+ * @param {Map<string, Buffer>} files
+ */
+function writeIndex(folder, files) {
+  for (const [path, content] of files) {
+    const target = join(folder, path);
+    if (path.startsWith(PATCHES)) {
+      console.log(`${path} (${(content.length / 1e6).toFixed(1)} MB)`);
+      if (existsSync(target) && content.equals(readFileSync(target))) continue;
+    }
+    write(target, content);
+  }
+  const patches = join(folder, PATCHES);
+  mkdirSync(patches, { recursive: true });
+  for (const name of readdirSync(patches))
+    if (isPatchName(name) && !files.has(PATCHES + name)) rmSync(join(patches, name));
 }
 
 /**
@@ -177,6 +201,7 @@ export function writeRepository({ key: keyName, url, folder, packages }) {
     const example = new URL(`../../examples/fleet/${name}`, import.meta.url);
     write(join(folder, "setup", name), readFileSync(example));
   }
-  for (const [path, content] of index) write(join(folder, path), content);
+  for (const { name, body } of updaterFiles()) write(join(folder, "setup/updater", name), body);
+  writeIndex(folder, index);
   console.log(`Signed with ${key}`);
 }

@@ -1,10 +1,10 @@
 /**
- * Runs examples/fleet/maintenance.sh with the real dpkg and a database of its own. The package's
- * `frond` is a script that prints its arguments and the report of a real leaf node.
+ * Runs examples/fleet/maintenance.sh and the updater with the real dpkg and a database of its own. The
+ * package's `frond` is a script that prints its arguments and the report of a real leaf node.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { directory } from "../../src/testing/servers/directory.ts";
@@ -13,7 +13,7 @@ import { reservePorts } from "../support/ports.ts";
 import { Desk, Running } from "./frond-helpers.ts";
 import { repoUrl } from "../support/root.ts";
 
-const SCRIPT = readFileSync(repoUrl("examples/fleet/maintenance.sh"), "utf8");
+const UPDATER = "scripts/package/updater";
 const WITH_DPKG = {
   skip: spawnSync("/usr/bin/dpkg", ["--version"]).status !== 0 && "it needs dpkg",
 };
@@ -40,15 +40,14 @@ class Device {
   constructor(report = "") {
     this.#write("database/status", "");
     for (const name of ["info", "updates"]) mkdirSync(join(this.#dir, "database", name));
-    this.#write(
-      "maintenance.sh",
-      SCRIPT.replaceAll("/etc/frond", `${this.#dir}/etc`).replaceAll("/var/lib", this.#dir),
-    );
-    this.command("sleep", "");
+    this.#copy("examples/fleet/maintenance.sh", "maintenance.sh");
+    for (const name of readdirSync(repoUrl(UPDATER)))
+      this.#copy(`${UPDATER}/${name}`, `package/${this.#dir}/lib/updater/${name}`);
+    for (const name of ["sleep", "apt-config", "systemctl"]) this.command(name, "");
     this.command("frond-server", "exit 1");
     this.command("dpkg", 'exec /usr/bin/dpkg --force-not-root --log=/dev/null "$@"');
     this.offer(1, report);
-    execFileSync("apt-get", { env: this.#env });
+    execFileSync("apt-get", ["-qq", "upgrade"], { env: this.#env });
     writeFileSync(this.config, "# edited\n");
   }
 
@@ -71,10 +70,11 @@ class Device {
       `#!/bin/sh\necho ${version} "$@"\ncat <<'END'\n${report}\nEND\n`,
     );
     execFileSync("dpkg-deb", ["-Znone", "--build", "package", "new.deb"], { cwd: dir });
-    this.command(
-      "apt-get",
-      `[ "$2" = update ] && exit\ndpkg --force-confold -i ${dir}/new.deb\n${after}`,
-    );
+    this.onUpgrade(`dpkg --force-confold -i ${dir}/new.deb\n${after}`);
+  }
+
+  onUpgrade(text: string): void {
+    this.command("apt-get", `[ "$2" = upgrade ] || exit 0\n${text}`);
   }
 
   /** The versions that were started, in order. */
@@ -83,9 +83,21 @@ class Device {
   }
 
   run(...args: string[]): Running["ended"] {
-    return new Running(
-      spawn("sh", [join(this.#dir, "maintenance.sh"), ...args], { env: this.#env }),
-    ).ended;
+    // In a process group of its own, `kill -9 0` ends the whole job.
+    const options = { env: this.#env, detached: true };
+    return new Running(spawn("sh", [join(this.#dir, "maintenance.sh"), ...args], options)).ended;
+  }
+
+  /** Moves each path of the script into the device's folder. */
+  #copy(file: string, name: string): void {
+    const text = readFileSync(repoUrl(file), "utf8")
+      .replaceAll(
+        /\/var\/(lib|cache)(?=\/)/g,
+        (_, kind) => `${this.#dir}${kind === "lib" ? "" : "/cache"}`,
+      )
+      .replaceAll("/etc/frond", `${this.#dir}/etc`)
+      .replaceAll("/usr/lib/frond", `${this.#dir}/lib`);
+    this.#write(name, text);
   }
 
   #write(name: string, text: string): void {
@@ -117,7 +129,7 @@ test(
 
 test("the unit's next start finishes an interrupted update", WITH_DPKG, async () => {
   const device = new Device();
-  device.offer(2, "", "kill -9 $PPID");
+  device.offer(2, "", "kill -9 0");
   await device.run();
   equal(device.starts, "12");
   match((await device.run("listen", "pump-1")).out, /^1 .* reply /);
@@ -126,11 +138,11 @@ test("the unit's next start finishes an interrupted update", WITH_DPKG, async ()
 
 test("the listener waits for a starting server, and a rollback does not", WITH_DPKG, async () => {
   const device = new Device();
-  device.offer(2, "", "kill -9 $PPID");
+  device.offer(2, "", "kill -9 0");
   await device.run();
   device.command(
     "systemctl",
-    'cd "$(dirname $0)/.."; printf . >>starts; grep -qF ... starts || echo activating',
+    '[ $1 = is-active ] || exit; cd "$(dirname $0)/.."; printf . >>starts; grep -qF ... starts || echo activating',
   );
   match((await device.run("listen", "a")).out, /^1 .* reply /);
   equal(device.starts, "121...");
@@ -141,7 +153,7 @@ test("a device that runs only briefly still undoes an update", WITH_DPKG, async 
   device.offer(2, "");
   device.command(
     "sleep",
-    `[ $1 = 5 ] || exit 1\necho >>$0.calls\n[ $(($(wc -l <$0.calls) % 25)) != 0 ] || kill -9 $PPID`,
+    `[ $1 = 5 ] || exit 1\necho >>$0.calls\n[ $(($(wc -l <$0.calls) % 25)) != 0 ] || kill -9 0`,
   );
   await device.run();
   await device.run("listen", "a");
@@ -156,7 +168,7 @@ test("a device that links only at the end of each run keeps its update", WITH_DP
   device.command("frond-server", 'cd "$(dirname $0)"; echo >>checks; [ $(wc -l <checks) = 35 ]');
   device.command(
     "sleep",
-    'cd "$(dirname $0)"; [ $(wc -l <checks) -lt 35 ] || { rm checks; kill -9 $PPID; }',
+    'cd "$(dirname $0)"; [ $(wc -l <checks) -lt 35 ] || { rm checks; kill -9 0; }',
   );
   await device.run();
   await device.run("listen", "a");
@@ -170,7 +182,7 @@ test("the unit's next start configures a package that was only unpacked", WITH_D
   const report = await linksReport(t, true);
   const device = new Device(report);
   device.offer(2, report);
-  device.command("apt-get", 'dpkg --unpack "$(dirname $0)/../new.deb"; kill -9 $PPID');
+  device.onUpgrade('dpkg --unpack "$(dirname $0)/../new.deb"; kill -9 0');
   await device.run();
   equal(device.starts, "1");
   await device.run("listen", "a");
@@ -181,7 +193,7 @@ test("an unpacked update stays while another program holds dpkg's lock", WITH_DP
   const report = await linksReport(t, true);
   const device = new Device(report);
   device.offer(2, report);
-  device.command("apt-get", 'dpkg --unpack "$(dirname $0)/../new.deb"; kill -9 $PPID');
+  device.onUpgrade('dpkg --unpack "$(dirname $0)/../new.deb"; kill -9 0');
   await device.run();
   device.command(
     "dpkg",
@@ -232,7 +244,7 @@ test("without a monitoring port, an update stays if the server starts", WITH_DPK
 
 test("a second update keeps the last package that worked", WITH_DPKG, async () => {
   const device = new Device();
-  device.offer(2, "", "kill -9 $PPID");
+  device.offer(2, "", "kill -9 0");
   await device.run();
   device.offer(3, "");
   deepEqual([(await device.run()).code, device.starts], [1, "1231"]);
@@ -242,4 +254,30 @@ test("the listener ends when strip_prefix changes", WITH_DPKG, async () => {
   const device = new Device();
   device.command("frond", `echo 'strip_prefix: true' >${device.config}; exec /bin/sleep 120`);
   equal((await device.run("listen", "a")).code, null);
+});
+
+/** Stands in for a server that the package does not restart, as under a policy-rc.d. */
+function keepsOldServer(device: Device): void {
+  device.command("readlink", '[ -e $0.restarted ] || echo "/usr/bin/frond-server (deleted)"');
+  device.command(
+    "systemctl",
+    'cd "$(dirname $0)"; [ $1 != restart ] || { printf R >>../starts; touch readlink.restarted; }',
+  );
+}
+
+test("the updater restarts a server that still runs the old program", WITH_DPKG, async (t) => {
+  const report = await linksReport(t, true);
+  const device = new Device(report);
+  keepsOldServer(device);
+  device.offer(2, report);
+  deepEqual([(await device.run()).code, device.starts], [0, "12R"]);
+});
+
+test("an old server that does not stop confirms no update", WITH_DPKG, async (t) => {
+  const report = await linksReport(t, true);
+  const device = new Device(report);
+  keepsOldServer(device);
+  device.command("systemctl", "");
+  device.offer(2, report);
+  deepEqual([(await device.run()).code, device.starts], [1, "121"]);
 });

@@ -59,6 +59,7 @@ export const PACKAGE = join(
 /** Installs this package on each machine. */
 export async function bootMachines(file: string, resizable?: DebianMachine): Promise<void> {
   const names = HOSTS.map((host) => `${addressOf(host)} ${host}.example.com\n`);
+  names.push(`${addressOf("hub")} apt.example.com\n`);
   connectHosts();
   for (const machine of machines) {
     await machine.create({ isResizable: machine === resizable });

@@ -17,8 +17,8 @@ import { ROOT } from "./releases.ts";
 
 const exec = promisify(execFile);
 /** Made once with debootstrap. Each run boots a copy. */
-const IMAGE = process.env["FROND_DEBIAN_IMAGE"] ?? join(ROOT, "build/debian-image");
-const PACKAGES = "systemd,systemd-sysv,dbus,iproute2,procps,libatomic1";
+const IMAGE = process.env["FROND_DEBIAN_IMAGE"] ?? join(ROOT, "build/debian-12");
+const PACKAGES = "systemd,systemd-sysv,dbus,iproute2,procps,libatomic1,zstd";
 
 const works = (program: string, ...args: string[]) => spawnSync(program, args).status === 0;
 
@@ -98,6 +98,12 @@ export class DebianMachine {
   }
 
   shutDown(): Promise<void> {
+    return this.#stop();
+  }
+
+  /** Kills every process at once. Unlike a power cut, this keeps what was not synced. */
+  kill(): Promise<void> {
+    process.kill(Number(this.#init), "SIGKILL");
     return this.#stop();
   }
 

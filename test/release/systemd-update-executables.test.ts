@@ -1,14 +1,16 @@
 /**
- * Follows the recipe "Update Frond" from the real package of 0.8.0, while a sensor publishes on each
- * device. The tests share the machines and run in order. `cp` stands in for the recipe's `scp`.
+ * Follows the recipe "Update Frond" from the real package of 0.9.0 through several updates, while a sensor publishes
+ * on each device. The tests share the machines and run in order. `cp` stands in for the recipe's `scp`.
  */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { cpSync, statSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { seedsOf } from "../support/seeds.ts";
 import { until } from "../support/until.ts";
 import {
   asOffice,
@@ -28,22 +30,42 @@ import {
   VERSION,
 } from "./debian-fleet.ts";
 import { cannotBoot, type DebianMachine } from "./debian-machine.ts";
+import {
+  BROKEN_UPDATER,
+  changed,
+  hasSameNode,
+  NO_LINK,
+  renumbered,
+  withExecutableOf,
+} from "./debian-variants.ts";
 import { Owner } from "./signing.ts";
 import { WebServer } from "./web-server.ts";
 
-const OLD = "0.8.0";
+const OLD = "0.9.0";
 const UPDATED = `frond was updated from ${OLD} to ${VERSION}`;
 const DEVICES = Object.entries({ "pump-1": device, "pump-2": sleeper });
 const RECIPE = /^## Update Frond\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0] ?? "";
 const PATIENCE = 900_000;
 const CUT_AT = 10_000_000;
+const PATCH_LIMIT = 4_000_000;
+/** The file that appears on the device as each phase of an update begins, and the longest delay of a kill in it. */
+const PHASES = [
+  ["var/cache/frond-update/next", 500],
+  ["var/lib/frond-update/root", 8000],
+  ["usr/bin/frond-server.dpkg-new", 1000],
+  ["var/lib/dpkg/tmp.ci", 6000],
+  ["var/lib/frond-update/linked", 12_000],
+] as const;
 
-const [www, owner] = [directory(), new Owner()];
+const [www, repository, owner] = [directory(), directory(), new Owner()];
 const web = new WebServer(www);
 const acknowledged: string[] = [];
 const sensing = new AbortController();
 let sensors: Promise<void>[] = [];
 let requests = 0;
+let oldPackage = "";
+/** The version of pump-1's package, and the one that its server reports. */
+let [installed, running] = [OLD, OLD];
 
 /** The recipe's block with these words. */
 function step(words: string): string {
@@ -53,24 +75,75 @@ function step(words: string): string {
   return text;
 }
 
-const publish = (more = "") => owner.run(`${step("apt-repository")} --out ${www}/apt ${more}`);
+async function publish(more = ""): Promise<void> {
+  await owner.run(`${step("apt-repository")} --out ${repository} ${more}
+    ${step("rsync").replace(/build\/apt\/ .*/, `${repository}/ ${www}/apt/`)}`);
+}
+
+/** Publishes a package that the test's end withdraws. */
+async function publishFor(t: TestContext, file: Promise<string>): Promise<void> {
+  await publish(await file);
+  t.after(() => owner.run(`rm ${repository}/pool/frond_99_*`).then(() => publish()));
+}
+
+const downloads = (suffix: string) => web.sent.filter(({ path }) => path.endsWith(suffix));
+const bytesOf = (parts: { bytes: number }[]) => parts.reduce((sum, { bytes }) => sum + bytes, 0);
+const serverStarts = async () =>
+  Number(await on(device, "journalctl --unit frond | grep -c 'Starting frond.service'"));
 const serverPid = () => on(device, "systemctl show --value --property=MainPID frond");
 const isOnline = (name: string, version: string) =>
   officeSees("frond --context acme fleet", new RegExp(`^${name} +${version} .*Online`, "m"));
 
-/** The recipe's request to one device, with a new ID. */
-function request(): Promise<{ code: number; out: string }> {
+/** The recipe's request to one device, with a new ID unless it is repeated. */
+function request({ isRepeated = false, flags = "" } = {}): Promise<{ code: number; out: string }> {
   const [line = ""] = step("request pump-1").split("\n");
-  return hub.run(asOffice(line.replace(/--id \S+/, `--id try-${++requests}`)), PATIENCE);
+  if (!isRepeated) requests++;
+  return hub.run(asOffice(line.replace(/--id \S+/, `--id try-${requests} ${flags}`)), PATIENCE);
 }
 
-async function assertFails(cause: RegExp): Promise<void> {
+async function assertInstalled(): Promise<void> {
+  equal(await on(device, "dpkg --audit; dpkg-query --show frond"), `frond\t${installed}`);
+  equal(await on(device, `readlink /proc/${await serverPid()}/exe`), "/usr/bin/frond-server");
+  equal(existsSync(join(device.root, "var/lib/frond-update/frond.deb")), false);
+  await isOnline("pump-1", running);
+}
+
+/** Resolves to the answer. */
+async function assertUpdates(version: string, reported = VERSION): Promise<string> {
+  const starts = await serverStarts();
   const { code, out } = await request();
+  equal(code, 0, out);
+  ok(out.split("\n").includes(`frond was updated from ${installed} to ${version}`), out);
+  [installed, running] = [version, reported];
+  await assertInstalled();
+  equal(await serverStarts(), starts + 1);
+  return out;
+}
+
+async function assertFails(cause: RegExp, isRepeated = false): Promise<void> {
+  const { code, out } = await request({ isRepeated });
   equal(code, 1, out);
-  match(out, new RegExp(`^frond stays at ${OLD}: the update failed`, "m"));
+  ok(out.split("\n").includes(`frond stays at ${installed}: the update failed`), out);
   match(out, cause);
-  equal(await on(device, "dpkg --audit; dpkg-query --show frond"), `frond\t${OLD}`);
-  await isOnline("pump-1", OLD);
+  await assertInstalled();
+}
+
+/** Starts an update, and kills and boots the device some time after this file has appeared on it. */
+async function killDuringUpdate(file: string, delay = 0): Promise<void> {
+  await request({ flags: "--no-wait" });
+  await until(file, () => existsSync(join(device.root, file)));
+  await sleep(delay);
+  await device.kill();
+  await device.boot();
+}
+
+/** Shortens the five minutes for which the updater waits for a link. */
+function hurry(t: TestContext): void {
+  const file = join(device.root, "usr/local/bin/sleep");
+  writeFileSync(file, '#!/bin/sh\n[ "$1" != 5 ] || exit 0\nexec /bin/sleep "$@"\n', {
+    mode: 0o755,
+  });
+  t.after(() => rmSync(file));
 }
 
 async function assertUndisturbed(cause: RegExp): Promise<void> {
@@ -92,7 +165,8 @@ async function sense(name: string): Promise<void> {
 
 /** The fleet as the manual of the old release sets it up, with that release's maintenance script. */
 async function startOldFleet(): Promise<void> {
-  const file = (await owner.run(`node scripts/released-package.mjs ${OLD}`)).split("\n")[0] ?? "";
+  const file = (oldPackage =
+    (await owner.run(`node scripts/released-package.mjs ${OLD}`)).split("\n")[0] ?? "");
   await bootMachines(file, device);
   await web.listen(namespaceOf("hub"));
   // This stands in for Debian's own repository.
@@ -123,18 +197,7 @@ async function addSource(machine: DebianMachine): Promise<void> {
   await on(machine, step("frond.sources"));
 }
 
-/** This build under a higher version. Its server takes readings, but looks for the hub on the device. */
-async function packageWithoutLink(): Promise<string> {
-  const dir = directory();
-  await owner.run(`cd ${dir}; dpkg-deb --raw-extract '${PACKAGE}' root
-    sed -i 's/^Version: .*/Version: 99/' root/DEBIAN/control
-    echo '127.0.0.1 hub.example.com' >root/usr/lib/frond/hosts
-    sed -i '/^User=/a BindReadOnlyPaths=/usr/lib/frond/hosts:/etc/hosts' root/usr/lib/systemd/system/frond.service
-    dpkg-deb -Zgzip -z1 --build root broken.deb; rm -r root`);
-  return join(dir, "broken.deb");
-}
-
-describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 2_400_000 }, () => {
+describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_000 }, () => {
   before(startOldFleet);
   after(async () => {
     sensing.abort();
@@ -144,57 +207,23 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 2_400_0
     await removeMachines();
   });
 
-  test("a device refuses the request until it is prepared", async () => {
-    const { code, out } = await request();
-    equal(code, 1, out);
-    match(out, /^use maintenance\.report/m);
+  test("one device keeps its old script, and the other gets the new one", async () => {
     await owner.run(step("--quick-generate-key"));
     await publish();
     for (const machine of machines) await addSource(machine);
-    for (const [name, machine] of DEVICES)
-      await on(machine, step("maintenance.sh").replaceAll("pump-1", name));
+    await on(sleeper, step("maintenance.sh").replaceAll("pump-1", "pump-2"));
     await sleeper.shutDown();
+  });
+
+  test("the old script rolls back a version that cannot link, also after a kill", async (t) => {
+    hurry(t);
+    await publishFor(t, changed(owner, NO_LINK));
+    await killDuringUpdate("var/lib/frond-update/failures");
+    await assertFails(new RegExp(`frond 99 has no link to the hub: reinstalling ${OLD}`), true);
+  });
+
+  test("one device updates, and has downloaded only Frond, once", async () => {
     web.sent.length = 0;
-  });
-
-  test("a nearly full disk fails the request before the download", async (t) => {
-    await device.setFreeSpace(300);
-    t.after(() => device.setFreeSpace(1000));
-    await assertUndisturbed(/not enough disk space/);
-    deepEqual(
-      web.sent.filter(({ path }) => path.endsWith(".deb")),
-      [],
-    );
-  });
-
-  test("a wrong signature fails the request, although the device has a valid index", async (t) => {
-    await owner.run("gpg --quick-generate-key Stranger ed25519 sign never");
-    await publish("--key Stranger");
-    t.after(() => publish());
-    await assertUndisturbed(/NO_PUBKEY/);
-  });
-
-  test("a cut download fails the request", async (t) => {
-    web.cutAt = CUT_AT;
-    t.after(() => void (web.cutAt = Infinity));
-    await assertUndisturbed(/Failed to fetch/);
-  });
-
-  test("a disk that fills while dpkg unpacks fails the request", async (t) => {
-    const hook = "/etc/apt/apt.conf.d/fill";
-    const fill = "fallocate -l $(($(df -k --output=avail / | tail -n 1) - 100000))K /filler";
-    writeFileSync(join(device.root, hook), `DPkg::Pre-Invoke { "${fill}"; };\n`);
-    t.after(() => on(device, `rm -f ${hook} /filler`));
-    await assertUndisturbed(/No space left on device/);
-  });
-
-  test("a version that cannot link is rolled back", async (t) => {
-    await publish(await packageWithoutLink());
-    t.after(() => owner.run(`rm ${www}/apt/pool/frond_99_*`).then(() => publish()));
-    await assertFails(new RegExp(`frond 99 has no link to the hub: reinstalling ${OLD}`));
-  });
-
-  test("one device updates, and has downloaded only Frond, once", async (t) => {
     // The list follows only a request that is done. It exits with 1 for the sleeping device.
     const { out } = await hub.run(asOffice(step("request pump-1")), PATIENCE);
     ok(out.split("\n").includes(UPDATED), out);
@@ -203,12 +232,11 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 2_400_0
       web.sent.filter(({ path }) => !path.startsWith("/apt/")),
       [],
     );
-    const parts = web.sent.filter(({ path }) => path.includes(`frond_${VERSION}_`));
-    const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
-    ok(bytes < statSync(PACKAGE).size + CUT_AT / 2, `${bytes} bytes`);
-    const index = web.sent.filter(({ path }) => path.includes("/dists/")).slice(-2);
-    t.diagnostic(`package: ${bytes} bytes, index: ${JSON.stringify(index)}`);
-    equal(await on(device, "find /var -name 'frond*.deb'"), "");
+    equal(bytesOf(downloads(".deb")), statSync(PACKAGE).size);
+    [installed, running] = [VERSION, VERSION];
+    await assertInstalled();
+    const script = readFileSync(join(device.root, "etc/frond/maintenance.sh"), "utf8");
+    equal(script, textOf("examples/fleet/maintenance.sh"));
   });
 
   test("a device that was asleep updates when it returns", async () => {
@@ -217,7 +245,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 2_400_0
     await sleeper.boot();
     const { code, out } = await hub.run(asOffice(`${step("fleet result")} --wait`), PATIENCE);
     equal(code, 0, out);
-    match(out, new RegExp(`^pump-2 +done +${UPDATED}$`, "m"));
+    match(out, new RegExp(`^pump-2 +done +${UPDATED}\\b`, "m"));
     await isOnline("pump-2", VERSION);
   });
 
@@ -248,6 +276,98 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 2_400_0
     await office("frond --context acme fleet request pump-1 maintenance.update");
     ok(web.sent.some(({ path }) => path.startsWith("/debian/")));
   });
+
+  test("a nearly full disk fails the request before the download", async (t) => {
+    const other = (await hasSameNode(owner, oldPackage)) ? oldPackage : PACKAGE;
+    await publish(await withExecutableOf(owner, other, `${VERSION}.1`));
+    web.sent.length = 0;
+    await device.setFreeSpace(300);
+    t.after(() => device.setFreeSpace(1000));
+    await assertUndisturbed(/not enough disk space/);
+    deepEqual(
+      web.sent.filter(({ path }) => path.endsWith(".deb")),
+      [],
+    );
+  });
+
+  test("a wrong signature fails the request, although the device has a valid index", async (t) => {
+    await owner.run("gpg --quick-generate-key Stranger ed25519 sign never");
+    await publish("--key Stranger");
+    t.after(() => publish());
+    await assertUndisturbed(/NO_PUBKEY/);
+  });
+
+  test("a cut download fails the request", async (t) => {
+    web.cutAt = CUT_AT;
+    t.after(() => void (web.cutAt = Infinity));
+    await assertUndisturbed(/Failed to fetch/);
+  });
+
+  test("a disk that fills while dpkg unpacks fails the request", async (t) => {
+    const hook = "/etc/apt/apt.conf.d/fill";
+    const fill = "fallocate -l $(($(df -k --output=avail / | tail -n 1) - 100000))K /filler";
+    writeFileSync(join(device.root, hook), `DPkg::Pre-Invoke { "${fill}"; };\n`);
+    t.after(() => on(device, `rm -f ${hook} /filler`));
+    await assertUndisturbed(/No space left on device/);
+  });
+
+  test("the packaged updater has downloaded the whole package once", async (t) => {
+    await assertUpdates(`${VERSION}.1`, (await hasSameNode(owner, oldPackage)) ? OLD : VERSION);
+    const { size } = statSync(PACKAGE);
+    const bytes = bytesOf(downloads(".deb"));
+    ok(Math.abs(bytes - size) < CUT_AT / 2, `${bytes} bytes`);
+    t.diagnostic(`package: ${size} bytes`);
+    equal(await on(device, "find /var -name '*.deb'"), "/var/cache/frond-update/base.deb");
+  });
+
+  test("the next update downloads only a patch", async (t) => {
+    await publish(await renumbered(owner, `${VERSION}.2`));
+    web.sent.length = 0;
+    match(await assertUpdates(`${VERSION}.2`), /^downloaded a patch of \d\.\d MB$/m);
+    ok(bytesOf(web.sent) <= PATCH_LIMIT, JSON.stringify(web.sent));
+    t.diagnostic(JSON.stringify(web.sent));
+  });
+
+  test("a package with a broken updater is rolled back, also after a kill", async (t) => {
+    await publishFor(t, changed(owner, BROKEN_UPDATER));
+    await killDuringUpdate("usr/lib/frond/broken");
+    await assertFails(/frond 99 has a broken updater: reinstalling/, true);
+  });
+
+  test("under a policy-rc.d, a version that cannot link is rolled back, and a good one runs", async (t) => {
+    const policy = join(device.root, "usr/sbin/policy-rc.d");
+    writeFileSync(policy, "#!/bin/sh\nexit 101\n", { mode: 0o755 });
+    t.after(() => rmSync(policy));
+    await t.test("the bad version", async (inner) => {
+      hurry(inner);
+      await publishFor(inner, changed(owner, NO_LINK));
+      const pid = await serverPid();
+      await assertFails(/frond 99 has no link to the hub: reinstalling/);
+      notEqual(await serverPid(), pid);
+    });
+    await publish(await renumbered(owner, `${VERSION}.3`));
+    await assertUpdates(`${VERSION}.3`);
+  });
+
+  for (const seed of seedsOf("FROND_KILLS", PHASES.length)) {
+    test(`an update finishes after a kill, with seed ${seed}`, async (t) => {
+      const [file, longest] = PHASES[seed % PHASES.length] ?? PHASES[0];
+      const delay =
+        (createHash("sha256").update(`${seed}`).digest().readUInt16BE() / 65_536) * longest;
+      const version = `${VERSION}.4.${seed}`;
+      await owner.run(
+        `find ${repository}/pool ${www}/apt/pool -type f ! -name 'frond_${installed}_*' -delete`,
+      );
+      await publish(await renumbered(owner, version));
+      if (seed % 2 === 1) await on(device, "rm /var/cache/frond-update/base.deb");
+      await killDuringUpdate(file, delay);
+      const { code, out } = await request({ isRepeated: true });
+      equal(code, 0, out);
+      installed = version;
+      await assertInstalled();
+      t.diagnostic(`killed ${Math.round(delay)} ms after ${file}: ${out}`);
+    });
+  }
 
   test("the hub has every reading that a device has acknowledged", async (t) => {
     sensing.abort();

@@ -46,7 +46,7 @@ export class WebServer {
     const content = readFileSync(file);
     const { length } = content;
     // An index changes under its name, and a package does not.
-    const start = path.endsWith(".deb") ? Number(/\d+/.exec(headers.range ?? "")?.[0] ?? 0) : 0;
+    const start = /\.(deb|zst)$/.test(path) ? Number(/\d+/.exec(headers.range ?? "")?.[0] ?? 0) : 0;
     if (start > 0) response.setHeader("Content-Range", `bytes ${start}-${length - 1}/${length}`);
     response.writeHead(start > 0 ? 206 : 200, { "Content-Length": length - start });
     const body = content.subarray(start, this.cutAt);

@@ -1,17 +1,21 @@
 /** Follows docs/fleet-recipes.md on the production fleet. Scripts stand in for the device's system commands. */
 import { equal, match, notEqual } from "node:assert/strict";
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { repoUrl } from "../../support/root.ts";
 import { type Machine, Production } from "../fleet-example.ts";
 import { frondCli, natsCli, natsServer, Running, skipWithout, until } from "../servers.ts";
 
 const FLEET = "frond --context office fleet";
+const UPDATER = "scripts/package/updater";
 const STAND_INS = {
   frond: `exec '${frondCli.command.join("' '")}' --timeout=60s "$@"`,
   journalctl: 'echo "the end of the log$NATS_REQUEST_BODY"',
   shutdown: "echo reboot >> reboots",
-  "apt-get": "echo upgraded",
+  "apt-get": '[ "$2" != upgrade ] || echo upgraded',
+  "apt-config": "",
+  "dpkg-query": "",
 };
 
 const read = ({ dir }: Machine, file: string): string => readFileSync(join(dir, file), "utf8");
@@ -22,7 +26,21 @@ function startMaintenance(t: TestContext, device: Machine): Running {
   mkdirSync(bin);
   for (const [name, text] of Object.entries(STAND_INS))
     writeFileSync(join(bin, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  device.install("maintenance.sh");
+  mkdirSync(join(device.dir, "updater"));
+  const parts = readdirSync(repoUrl(UPDATER)).map((name) => [
+    `${UPDATER}/${name}`,
+    `updater/${name}`,
+  ]);
+  for (const [file = "", as = ""] of [
+    ...parts,
+    ["examples/fleet/maintenance.sh", "maintenance.sh"],
+  ]) {
+    const text = readFileSync(repoUrl(file), "utf8").replaceAll(
+      /\/usr\/lib\/frond|\/var\/(?=cache|lib\/apt)/g,
+      `${device.dir}/`,
+    );
+    writeFileSync(join(device.dir, as), device.local(text));
+  }
   device.install("frond-maintenance@.service", "unit");
   const command = /^ExecStart=([^]*?[^\\])$/m
     .exec(read(device, "unit"))?.[1]
