@@ -3,6 +3,7 @@ import { equal } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext, type TestOptions } from "node:test";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { decodeSeed } from "../../src/auth/index.ts";
 import { startServer } from "../../src/server/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
@@ -115,6 +116,14 @@ export class HubRig {
   async stopService(): Promise<void> {
     await this.#service?.stop();
     this.#service = null;
+  }
+
+  /** A client of the system account. */
+  async system(): Promise<NatsConnection> {
+    const folder = readServiceFolder(this.dir, crypto);
+    const connection = await connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
+    this.#t.after(() => connection.close());
+    return connection;
   }
 
   tokenFile({ id }: Signer): string {

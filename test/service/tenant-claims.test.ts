@@ -165,3 +165,25 @@ test("a suspension or deletion that the hub refuses fails, each time", async (t)
   }
   equal((await rig.api.admin("GET", `/${tenant.id}`)).body["state"], "suspended");
 });
+
+slowTest(
+  "a member that refuses a suspension after another's answer gets it without the claims",
+  async (t) => {
+    const rig = await HubRig.start(t, "Frond");
+    const tenant = new Signer("account", "tenant");
+    equal((await rig.push(tenant, {}, { description: "disliked" })).status, 200);
+    const member = await rig.system();
+    const taken: string[] = [];
+    member.subscribe(`$SYS.REQ.ACCOUNT.${tenant.id}.CLAIMS.UPDATE`, {
+      callback: (_, message) => {
+        const claims = JSON.stringify(claimsIn(message.string()));
+        if (!claims.includes("disliked")) taken.push(claims);
+        else message.respond('{"error":{"description":"no"}}');
+      },
+    });
+    await member.flush();
+    equal((await rig.admin(tenant, "suspend")).status, 200);
+    await rig.eventually("no other token comes", async () => taken.length > 0);
+    match(taken.join(), /"conn":0/);
+  },
+);

@@ -139,3 +139,14 @@ slowTest("a restore brings the readable accounts of a backup, and names the othe
   deepEqual([code, out.trim()], [1, "restored 1 account"]);
   for (const { id } of TENANTS) ok(err.includes(id), err);
 });
+
+slowTest("the built-in hub starts beside such files, and gets each repaired one", async (t) => {
+  const rig = await HubRig.start(t, "built-in");
+  for (const account of [...TENANTS, NEIGHBOUR]) await rig.open(account);
+  await rig.stopService();
+  const repair = damage(rig);
+  await rig.startService();
+  ok(await rig.admits(NEIGHBOUR));
+  repair();
+  for (const tenant of TENANTS) await rig.eventually("no login", () => rig.admits(tenant));
+});
