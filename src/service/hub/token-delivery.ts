@@ -16,7 +16,7 @@ import { hasLimits, ownerClaimsOf, signedLimits, type OwnerClaims } from "../pos
 import { storedClaims, type StoredToken, type TokenFault } from "../stored-token.ts";
 
 /** The servers do not have the account's stored token. */
-export interface Undelivered {
+interface Undelivered {
   readonly reason: string;
   readonly cause: "refused" | "unreadable";
   /** Whether the servers enforce the account's limits nevertheless. */
