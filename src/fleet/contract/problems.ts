@@ -36,6 +36,8 @@ export interface Problem {
 const DOCTOR = 'Run "frond doctor" on the device, and read its log';
 const DISK = "Check the device's disk, and the access to its store_dir";
 const SPOOL = "Check that a stream at the hub takes its readings, or raise the spool's limits";
+export const OFFLINE_REMEDY =
+  "Its files are still at the hub. Correct the cause that the hub's log names, and restart the hub";
 const RENEW = "Give the device new credentials";
 const PRUNE =
   'Run "frond fleet prune", and add "--results 1d" if results use the space. Otherwise forget devices that will not return, or raise the limit';
@@ -88,9 +90,11 @@ const LATER_DEVICE_REMEDIES = {
   change_waiting:
     'Run "frond fleet init", and check that its login may receive receipts and open a second link',
   wrong_clock: "Let the device reach an NTP server, or check the hub's clock",
+  consumer_offline: OFFLINE_REMEDY,
 };
 
 const LATER_HUB_REMEDIES = {
+  stream_offline: OFFLINE_REMEDY,
   subject_flood:
     'Give the sensor a fixed topic. Then run "frond spool purge --subject TOPIC" on the device, and "nats stream purge READINGS --subject SUBJECT"',
   data_flood:
@@ -170,6 +174,9 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   other: "The device reports a problem without a code that this release knows",
   change_waiting: "The proof of a configuration change has ended three times without a result",
   wrong_clock: "The device's spool has `timestamp`, and has found that the device's clock is wrong",
+  consumer_offline: "The hub has the device's consumer, but cannot open it. Its commands wait",
+  stream_offline:
+    "The hub has a stream, but cannot open it, or the cluster members that hold it do not answer",
   stream_full:
     "A stream of the fleet has used 80 % of a limit. The text names the devices that use most",
   account_full: "The account has used 80 % of a limit",

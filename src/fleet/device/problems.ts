@@ -59,6 +59,11 @@ export class Problems {
     const lacksConsumer =
       hub !== null && missing.length === 0 && host.now() > this.#consumerMissingAt && !isProven;
     const isolation = host.isIsolated() ? ", or request_isolation cuts it off from the hub" : "";
+    // A link does not show whether a consumer is missing or offline.
+    const advice =
+      this.#hasSeenConsumer || queue.state.stream !== ""
+        ? '"frond fleet" shows whether it is offline or deleted'
+        : 'unless it is offline, it needs "frond fleet add"';
     const { failing, waiting } = this.#dispatcher;
     const [[refused], { unanswerable }] = [waiting.refused, waiting];
     const twin = host.twin();
@@ -69,10 +74,7 @@ export class Problems {
         this.hasSeenOversize &&
           `loses its link to a message above its max_payload of ${host.maxPayload()}`,
       ],
-      [
-        "not_added",
-        lacksConsumer && `finds no consumer at the hub: it needs "frond fleet add"${isolation}`,
-      ],
+      ["not_added", lacksConsumer && `finds no consumer at the hub: ${advice}${isolation}`],
       ["store_failed", queue.error && `cannot store commands: ${queue.error}`],
       ["queue_full", queue.isFull && "has a full command queue"],
       [

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Msg, MsgHdrs, NatsConnection } from "@nats-io/transport-node";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
+import { OFFLINE_REMEDY } from "../../fleet/contract/problems.ts";
 import { AnswerDeadlines, MAX_QUEUE_TIME } from "./answer-deadlines.ts";
 import { cannot, FleetError, type FleetErrorCode } from "./errors.ts";
 import type { HubCertificate } from "./health/hub-certificates.ts";
@@ -34,8 +35,11 @@ export const CODES = {
   needsMaxBytes: 10_113,
   noTier: 10_120,
   streamOffline: 10_118,
+  consumerOffline: 10_119,
   maxBytesTooLarge: 10_122,
   duplicateInProcess: 10_158,
+  streamUnopened: 10_194,
+  consumerUnopened: 10_195,
 } as const;
 
 const NO_JETSTREAM =
@@ -49,6 +53,10 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
   [CODES.noResponders, "If JetStream runs behind a leaf link, name its domain with --js-domain"],
   [CODES.timeout, BUSY],
   [CODES.unavailable, MEMBER_DOWN],
+  [CODES.streamOffline, MEMBER_DOWN],
+  [CODES.consumerOffline, MEMBER_DOWN],
+  [CODES.streamUnopened, OFFLINE_REMEDY],
+  [CODES.consumerUnopened, OFFLINE_REMEDY],
   [CODES.noAccount, NO_JETSTREAM],
   [CODES.notEnabledForAccount, NO_JETSTREAM],
   [
@@ -126,6 +134,10 @@ class NoAnswer extends ApiError {
 
 export const hasCode = (error: unknown, ...codes: readonly number[]): error is ApiError =>
   error instanceof ApiError && codes.includes(error.apiCode);
+
+/** Whether a stream exists, but the hub cannot use it. */
+export const isOfflineStream = (error: unknown): error is ApiError =>
+  hasCode(error, CODES.streamOffline, CODES.streamUnopened);
 
 /** Whether a stream, an account or a server has no room for a message. */
 export const isFull = (error: unknown): boolean =>
@@ -242,7 +254,7 @@ export class JetStreamApi {
   }
 
   async call<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
-    return answerOf(await this.request(subject, body, minTimeout)) as T;
+    return answerOf(await this.request(subject, body, minTimeout), subject) as T;
   }
 
   /** For a request that may be repeated. It waits for a cluster that is electing a leader. */
@@ -372,7 +384,20 @@ function explained(error: unknown, nc: NatsConnection): FleetError {
   return new FleetError("UNAVAILABLE", messageOf(error), error);
 }
 
-function answerOf(reply: Msg): unknown {
+/** The subject of a call about one stream, and perhaps one of its consumers. */
+const ITEM_CALL =
+  /^(?:STREAM\.MSG|CONSUMER\.DURABLE|STREAM|CONSUMER)\.[A-Z]+\.([^.]+)(?:\.([^.]+))?/;
+
+/** The hub's text, such as "stream is offline", does not say which one. */
+function withItemName(code: number, description: string, subject: string): string {
+  const [, stream, consumer] = ITEM_CALL.exec(subject) ?? [];
+  const isOfConsumer = code === CODES.consumerOffline || code === CODES.consumerUnopened;
+  const name = isOfConsumer ? consumer : stream;
+  if (name === undefined) return description;
+  return description.replace(/^(stream|consumer)(?= is offline)/, (kind) => `the ${kind} ${name}`);
+}
+
+function answerOf(reply: Msg, subject = ""): unknown {
   let answer: { error?: { err_code?: number; description?: string } };
   try {
     answer = reply.json<typeof answer | null>() ?? {};
@@ -380,7 +405,8 @@ function answerOf(reply: Msg): unknown {
     throw new ApiError(CODES.unavailable, "a subscriber has answered in place of JetStream");
   }
   if (answer.error === undefined) return answer;
-  throw new ApiError(answer.error.err_code ?? 0, printable(answer.error.description ?? "error"));
+  const { err_code: code = 0, description = "error" } = answer.error;
+  throw new ApiError(code, printable(withItemName(code, description, subject)));
 }
 
 export async function retrying<T>(

@@ -10,8 +10,9 @@ import {
   type StreamConfig,
   type StreamInfo,
 } from "./api.ts";
+import type { Omissions } from "./health/stream-list.ts";
 import { commandSubjects } from "./subjects.ts";
-import { commas } from "./words.ts";
+import { commas, someOf } from "./words.ts";
 
 const PAGE_SIZE = 256;
 const MAX_CACHED_SUBJECTS = 50_000;
@@ -47,10 +48,9 @@ export interface ConsumerInfo {
   readonly cluster?: { readonly name?: string; readonly leader?: string };
 }
 
-interface Page {
+interface Page extends Omissions {
   readonly total: number;
   readonly consumers: readonly ConsumerInfo[] | null;
-  readonly missing?: readonly string[];
 }
 
 export type Consumers = ReadonlyMap<string, ConsumerInfo | null>;
@@ -60,11 +60,12 @@ const isLeaderless = ({ cluster }: ConsumerInfo): boolean =>
 const isDevice = ({ config }: ConsumerInfo): boolean =>
   config.deliver_subject?.startsWith(deliverSubject("")) === true;
 
-/** A consumer is null if its cluster cannot report on it. */
+/** A consumer is null if the hub cannot report on it. `offline` gets the reasons of those that it cannot open. */
 export async function readConsumers(
   api: JetStreamApi,
   count: number,
   gaps: string[],
+  offline = new Map<string, string>(),
 ): Promise<Map<string, ConsumerInfo | null>> {
   const found = new Map<string, ConsumerInfo | null>();
   /** Somebody who reads the commands has a consumer too. */
@@ -87,6 +88,8 @@ export async function readConsumers(
     }
     for (const name of page.missing ?? [])
       if (!name.startsWith(READER_PREFIX)) found.set(name, null);
+    for (const [name, reason] of Object.entries(page.offline ?? {}))
+      if (found.has(name)) offline.set(name, reason);
   };
   // The stream's count can be too low, because in a cluster it may be that of one member.
   for (let next = 0; next === 0 || next < total;) {
@@ -101,9 +104,14 @@ export async function readConsumers(
     for (const name of await api.consumerNames()) found.set(name, found.get(name) ?? null);
   for (const name of others) found.delete(name);
   const unknown = [...found.values()].filter((info) => info === null).length;
+  const causes = [
+    offline.size > 0 &&
+      `the hub cannot open the offline consumer of ${someOf([...offline.keys()])}`,
+    unknown > offline.size && cause,
+  ].filter(Boolean);
   if (unknown > 0)
     gaps.push(
-      `the state of ${commas(unknown)} of ${commas(found.size)} devices is unknown: ${cause}`,
+      `the state of ${commas(unknown)} of ${commas(found.size)} devices is unknown: ${causes.join(", and ")}`,
     );
   return found;
 }

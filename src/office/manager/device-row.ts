@@ -1,12 +1,13 @@
 /** Builds a device's row of the list, with its problems, from its consumer and its status. */
 import { roughDuration } from "../../monitoring/link-status.ts";
 import { expiryWarning } from "../../monitoring/roster/device-status.ts";
-import { DEFAULT_MAX_AGE } from "../../fleet/contract/names.ts";
+import { DEFAULT_MAX_AGE, RESULTS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import { type Problem, problemOf, reportedCode } from "../../fleet/contract/problems.ts";
 import { silenceOf, type StreamDevice } from "../../fleet/contract/rows.ts";
 import { NANOS } from "../../fleet/contract/settings.ts";
 import type { StreamConfig } from "./api.ts";
 import { type ConsumerInfo, hasExpectedConfig } from "./consumers.ts";
+import { reasonText } from "./health/stream-list.ts";
 import { isAfterLastAck, type Report } from "./statuses.ts";
 
 const MAX_TEXT = 200;
@@ -30,12 +31,21 @@ const STORE_CHANGED = problemOf(
   "It has missed commands, which may have gone to another store, such as a replaced disk or a clone",
 );
 
+/** The streams whose absence causes these problems of a device. */
+const NEEDED_STREAMS: ReadonlyMap<string | undefined, string> = new Map([
+  ["results_not_stored", RESULTS_STREAM],
+  ["change_waiting", STATUS_STREAM],
+]);
+
 interface Sources {
   /** Null if the hub cannot report on it, and undefined if there is none. */
   readonly consumer: ConsumerInfo | null | undefined;
   readonly report: Report | null;
   readonly config: StreamConfig;
   readonly now: number;
+  /** Why the hub cannot open the consumer. */
+  readonly offlineReason?: string | undefined;
+  readonly offlineStreams?: ReadonlySet<string>;
 }
 
 export const dateOf = (time: number): string | undefined =>
@@ -45,11 +55,13 @@ const text = (value: string | undefined): string | undefined =>
   value?.slice(0, MAX_TEXT) || undefined;
 
 export function deviceRow(name: string, sources: Sources): StreamDevice {
-  const { consumer, report, config, now } = sources;
+  const { consumer, report, config, now, offlineReason } = sources;
   const state = consumer ? (consumer.push_bound === true ? "online" : "offline") : "unknown";
   const acknowledged = Date.parse(consumer?.ack_floor.last_active ?? "") || 0;
   const faults = [
     consumer === undefined && NOT_ADDED,
+    offlineReason !== undefined &&
+      problemOf("consumer_offline", `Its consumer is offline${reasonText(offlineReason)}`),
     consumer && !hasExpectedConfig(name, consumer, config) && OTHER_SETTINGS,
     report?.status === null && UNREADABLE,
   ].flatMap((fault) => fault || []);
@@ -68,7 +80,7 @@ export function deviceRow(name: string, sources: Sources): StreamDevice {
   };
 }
 
-function reportedProblems({ report, consumer }: Sources): Problem[] {
+function reportedProblems({ report, consumer, offlineStreams }: Sources): Problem[] {
   const { problem, problems = problem ? [{ code: "other", text: problem }] : [] } =
     report?.status ?? {};
   // The hub knows better, unless the device still misses a consumer that exists.
@@ -76,7 +88,14 @@ function reportedProblems({ report, consumer }: Sources): Problem[] {
   return problems
     .filter(({ code }) => code !== "not_added" || !isAddedKnown)
     .slice(0, MAX_CAUSES)
-    .map((one) => problemOf(reportedCode(one.code), `It ${text(one.text) ?? "has a problem"}`));
+    .map((one) => {
+      const found = problemOf(reportedCode(one.code), `It ${text(one.text) ?? "has a problem"}`);
+      // To a device, an offline stream looks like a missing one.
+      const stream = NEEDED_STREAMS.get(one.code);
+      if (stream === undefined || offlineStreams?.has(stream) !== true) return found;
+      const cause = `It waits for the stream ${stream}, which is offline`;
+      return { ...found, text: cause, remedy: "Bring that stream back at the hub" };
+    });
 }
 
 function foundProblems(device: StreamDevice, sources: Sources): Problem[] {

@@ -9,6 +9,7 @@ import { readConsumers } from "./consumers.ts";
 import { deviceRow } from "./device-row.ts";
 import { readRetention } from "./health/hub-health.ts";
 import { hubProblems } from "./health/hub-problems.ts";
+import { listStreams } from "./health/stream-list.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
 import { commas } from "./words.ts";
 
@@ -32,16 +33,19 @@ export async function readFleet(
   }
   const gaps: string[] = [];
   const clock = clockOf(stream);
+  const offline = new Map<string, string>();
   const [consumers, statusStream, reported] = await Promise.all([
-    readConsumers(api, stream.state.consumer_count, gaps),
+    readConsumers(api, stream.state.consumer_count, gaps, offline),
     api.stream(STATUS_STREAM).catch((error: unknown) => messageOf(error)),
     api.subjects(STATUS_STREAM).catch(() => []),
   ]);
+  const listing = listStreams(api);
   const problems = hubProblems(
     api,
     stream,
     typeof statusStream === "string" ? null : statusStream,
     consumers,
+    listing,
   );
   const readings = readRetention(api);
   const strangers = reported
@@ -61,6 +65,7 @@ export async function readFleet(
     );
   const { config } = stream;
   const now = clock();
+  const offlineStreams = new Set((await listing).offline.keys());
   const devices = names
     // A message that another device has planted through a reply subject is no valid status.
     .filter((name) => consumers.has(name) || statuses.get(name)?.status)
@@ -70,6 +75,8 @@ export async function readFleet(
         report: statuses.get(name) ?? null,
         config,
         now,
+        offlineReason: offline.get(name),
+        offlineStreams,
       }),
     );
   const retention = await readings;

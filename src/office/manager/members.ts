@@ -2,6 +2,7 @@
 import { deviceNameFault } from "../../config/index.ts";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../../fleet/contract/names.ts";
+import { OFFLINE_REMEDY } from "../../fleet/contract/problems.ts";
 import { consumerSettings, MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
 import { absentIf, CODES, hasCode, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
@@ -134,9 +135,13 @@ async function allowManyConsumers(api: JetStreamApi, { config }: StreamInfo): Pr
 async function repair(
   api: JetStreamApi,
   stream: StreamInfo,
-  { existing, updated }: AddReport,
+  { existing, updated, notes }: AddReport,
 ): Promise<void> {
-  const consumers = await readConsumers(api, stream.state.consumer_count, []);
+  const offline = new Map<string, string>();
+  const consumers = await readConsumers(api, stream.state.consumer_count, [], offline);
+  const unopened = existing.filter((name) => offline.has(name));
+  if (unopened.length > 0)
+    notes.push(`The consumer of ${someOf(unopened)} is offline. ${OFFLINE_REMEDY}`);
   await inParallel(existing, CONCURRENCY, async (name) => {
     const info = consumers.get(name);
     if (info === undefined)

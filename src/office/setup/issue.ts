@@ -2,8 +2,10 @@
 import { existsSync, rmSync } from "node:fs";
 import { printable } from "../../core/index.ts";
 import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
+import { READINGS_STREAM } from "../../fleet/contract/readings.ts";
 import { inParallel } from "../manager/api.ts";
 import { cannot } from "../manager/errors.ts";
+import { offlineReadings } from "../manager/health/stream-list.ts";
 import type { AddReport, FleetManager, InitReport } from "../manager/index.ts";
 import { checkNames } from "../manager/members.ts";
 import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
@@ -109,6 +111,12 @@ export async function ensureStreams(fleet: FleetManager, plan: Plan): Promise<In
   // Otherwise a cluster whose third member is not installed yet would get single copies for good.
   const options = isNew && isCluster(plan) ? { replicas: CLUSTER_REPLICAS } : {};
   const report = await fleet.init(options);
+  // A second stream for the readings would overlap the offline one when that returns.
+  const isAbsent = (await fleet.api.stream(READINGS_STREAM).catch(() => null)) === null;
+  const offline = isAbsent ? await offlineReadings(fleet.api) : [];
+  for (const { text, remedy } of offline)
+    report.warnings.push(`${text}. ${remedy}. Until then, no stream for the readings is created`);
+  if (offline.length > 0) return report;
   const readings = await ensureReadings(fleet.api, report.streams[0]?.replicas ?? 1);
   return { ...report, streams: report.streams.concat(readings ?? []) };
 }

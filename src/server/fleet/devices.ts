@@ -138,10 +138,11 @@ export class FleetDevices {
     options: FleetOptions,
     path: string,
   ): Promise<Entry> {
+    let entry: Entry | undefined;
     try {
       if (path !== "" && [...this.#open.values()].some((other) => other.path === path))
         throw new Error("another remote has this name: give one of them its own fleet { dir }");
-      const entry = await this.#openFolder(remote, name, options, path).catch((error: unknown) => {
+      entry = await this.#openFolder(remote, name, options, path).catch((error: unknown) => {
         if (path === "" || !isItemFault(error)) throw error;
         return this.#standIn(remote, name, options, path, error);
       });
@@ -149,6 +150,7 @@ export class FleetDevices {
       this.#open.set(remote, entry);
       return entry;
     } catch (error) {
+      entry?.unlock();
       const text = `Can't open the commands of the device ${name} in ${path}: ${messageOf(error)}`;
       throw new StartError("STORE_FAILED", text, error);
     }

@@ -1,9 +1,8 @@
 /** Finds the streams whose duplicate window is on course to need too much of the hub's memory. */
 import { formatDuration, type Millis, printable } from "../../../core/index.ts";
 import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
-import { READINGS_STREAM } from "../../../fleet/contract/readings.ts";
 import { NANOS } from "../../../fleet/contract/settings.ts";
-import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { clockOf, type StreamInfo } from "../api.ts";
 
 /** The approximate heap that nats-server needs for one ID of a spool. `bench/hub-size.mjs` measures it. */
 const BYTES_PER_ID = 115;
@@ -16,8 +15,8 @@ type DatedStream = StreamInfo & {
   readonly state: { readonly first_ts: string };
 };
 
-export async function windowProblems(api: JetStreamApi): Promise<Problem[]> {
-  return (await visibleStreams(api)).flatMap((stream): Problem[] => {
+export function windowProblems(streams: readonly StreamInfo[]): Problem[] {
+  return (streams as readonly DatedStream[]).flatMap((stream): Problem[] => {
     const window = (stream.config.duplicate_window ?? 0) / NANOS;
     const gigabytes = (BYTES_PER_ID * window * messagesPerMilli(stream)) / GIGABYTE;
     const text = `The duplicate window of ${printable(stream.config.name)} (${formatDuration(window)}) is on course to need ${gigabytes.toFixed(1)} GB of memory on each replica`;
@@ -34,20 +33,4 @@ function messagesPerMilli(stream: DatedStream): number {
       : [config.first_seq ?? 1, created];
   const span = Math.max(MIN_SPAN, clockOf(stream)() - Date.parse(since));
   return (state.last_seq - firstSeq) / span;
-}
-
-async function visibleStreams(api: JetStreamApi): Promise<DatedStream[]> {
-  const streams: DatedStream[] = [];
-  try {
-    for (;;) {
-      const page = await api.call<{ total: number; streams: DatedStream[] | null }>("STREAM.LIST", {
-        offset: streams.length,
-      });
-      streams.push(...(page.streams ?? []));
-      if (streams.length >= page.total || !page.streams?.length) return streams;
-    }
-  } catch (error) {
-    if (!hasCode(error, CODES.denied, CODES.noResponders)) throw error;
-    return [await api.call<DatedStream>(`STREAM.INFO.${READINGS_STREAM}`)];
-  }
 }

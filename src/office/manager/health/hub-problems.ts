@@ -14,6 +14,7 @@ import {
   SUPER_CLUSTER_KEY,
 } from "../hub-checks.ts";
 import { healthProblems } from "./hub-health.ts";
+import { offlineProblems, type StreamList } from "./stream-list.ts";
 import { floodProblems } from "../readings/floods.ts";
 import { scan } from "../scan.ts";
 import { accountUse, NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
@@ -36,21 +37,23 @@ export async function hubProblems(
   commands: StreamInfo,
   status: StreamInfo | null,
   consumers: Consumers,
+  listing: Promise<StreamList>,
 ): Promise<Problem[]> {
   const { config } = commands;
   const told = status?.config.republish?.dest;
-  const [certificates, full, stray, windows, refusesTtl] = await Promise.all([
+  const [certificates, full, stray, list, refusesTtl] = await Promise.all([
     api.readCertificates?.() ?? certificatesOf(api.nc),
     storageProblems(api, commands, status),
     strayCommands(api, commands, consumers).catch(() => []),
-    windowProblems(api).catch(() => []),
+    listing,
     config.allow_msg_ttl !== true && hasMessageTtl(api),
   ]);
   return [
+    ...offlineProblems(list),
     ...certificateProblems(certificates, clockOf(commands)()),
     ...full,
     ...stray,
-    ...windows,
+    ...windowProblems(list.streams),
     told !== undefined &&
       told !== receiptSettings(config.max_age / NANOS).republish.dest &&
       problemOf("stale_max_age", `The max_age of ${COMMANDS_STREAM} has changed`),

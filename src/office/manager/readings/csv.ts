@@ -112,7 +112,7 @@ export async function writeCsv(
   };
   for (const name of await streamsOf(api, filter)) {
     const stream = await api.stream(name);
-    if (stream === null) throw noReadingsStream(filter);
+    if (stream === null) throw await noReadingsStream(api, filter);
     const now = clockOf(stream)();
     const timeOf = (moment: Moment): number =>
       typeof moment === "number" ? now - moment : moment.getTime();

@@ -10,6 +10,7 @@ import {
   type StreamInfo,
 } from "../api.ts";
 import { FleetError } from "../errors.ts";
+import { offlineReadings } from "../health/stream-list.ts";
 import { ReadBudget } from "./budget.ts";
 import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
 import { judgeSilence, mayHaveRhythm, MIN_SILENCE } from "./rhythm.ts";
@@ -142,11 +143,18 @@ export async function listSubjects(
   return { listed: listed.toReversed().sort((a, b) => rank(b) - rank(a)), total, now };
 }
 
-export const noReadingsStream = (filter: string): FleetError =>
-  new FleetError(
+export async function noReadingsStream(api: JetStreamApi, filter: string): Promise<FleetError> {
+  const [offline] = await offlineReadings(api);
+  if (offline !== undefined)
+    return new FleetError(
+      "NO_FLEET",
+      `no online stream stores ${filter}. ${offline.text}. ${offline.remedy}`,
+    );
+  return new FleetError(
     "NO_FLEET",
     `no stream stores ${filter}. "frond fleet issue" creates ${READINGS_STREAM}; for a fleet that was set up by hand, add a stream with the subject telemetry.>`,
   );
+}
 
 /** A page has up to 100,000 subjects, and only its offset can shorten it. The first call therefore only counts. */
 async function withSubjects(
@@ -158,7 +166,7 @@ async function withSubjects(
   const page = (offset: number): Promise<StreamInfo & { total: number }> =>
     api.callWithRetries(`STREAM.INFO.${name}`, { subjects_filter: filter, offset });
   const counted = await page(2 ** 30).catch(absentIf(CODES.streamNotFound));
-  if (counted === null) throw noReadingsStream(filter);
+  if (counted === null) throw await noReadingsStream(api, filter);
   api.configs.set(name, counted.config);
   return counted.total > 0 && limit > 0 ? page(Math.max(0, counted.total - limit)) : counted;
 }

@@ -100,7 +100,7 @@ export function judge(facts: Facts): Verdict {
   if (request.event === "expired") return EXPIRED;
   if (consumer === null)
     return unknown(
-      "the hub cannot report on the device's consumer, as when a member is down",
+      "the hub cannot report on the device's consumer, as when a member is down or the consumer is offline",
       true,
     );
   if (consumer === undefined) return unknown("the device has not been added, or was forgotten");

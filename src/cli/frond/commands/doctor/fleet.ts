@@ -31,11 +31,12 @@ import { isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
 
 const ANY_ID = "id";
 
-/** A stream or consumer that is electing a leader looks the same as a missing one. */
-const unlessElecting = (link: Link, remedy: string): string =>
-  isCluster(link)
-    ? `the hub may be electing a leader, so run the doctor again in a minute; if this remains, ${remedy}`
-    : remedy;
+/** A stream or consumer that is offline, or is electing a leader, looks the same as a missing one. */
+function unlessHidden(link: Link, remedy: string): string {
+  const advice = `if "frond fleet" does not report it as offline, ${remedy}`;
+  if (!isCluster(link)) return advice;
+  return `the hub may be electing a leader, so run the doctor again in a minute; if this remains, and ${advice}`;
+}
 
 /** The other checks report a file that cannot be loaded. */
 export async function examineHubs(file: string, requiresLogin: boolean): Promise<Finding[]> {
@@ -129,7 +130,7 @@ function judgeResults(
     exam.add(severity, at, [
       `the hub shows no stream that stores ${all}`,
       `${why}; the stream is also hidden if the permission ends in * in place of >`,
-      unlessElecting(link, `run "frond fleet init", which creates ${RESULTS_STREAM}`),
+      unlessHidden(link, `run "frond fleet init", which creates ${RESULTS_STREAM}`),
     ]);
 }
 
@@ -183,7 +184,7 @@ function judge(
     exam.add("error", at, [
       `the hub shows no consumer ${name} on the stream ${COMMANDS_STREAM}`,
       "the device gets no commands; a consumer is also hidden while its cluster member is down, or by isolate on a server in between",
-      unlessElecting(
+      unlessHidden(
         link,
         `run "frond fleet add ${name}" with a login of the device's account${isolation}`,
       ),
@@ -197,7 +198,7 @@ function judge(
     exam.add("error", at, [
       problem,
       "frond fleet shows no status of the device",
-      unlessElecting(link, `run "frond fleet init", which creates ${STATUS_STREAM}`),
+      unlessHidden(link, `run "frond fleet init", which creates ${STATUS_STREAM}`),
     ]);
   }
 }

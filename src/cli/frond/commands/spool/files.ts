@@ -2,6 +2,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../../../core/index.ts";
 import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
 import {
@@ -11,10 +12,11 @@ import {
   readSnapshot,
   SpoolQueue,
 } from "../../../../spool/index.ts";
-import { isFolderName, StorageError } from "../../../../storage/index.ts";
+import { isFolderName, isItemFault, StorageError } from "../../../../storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
 import { readUnlocked } from "../../client/stored-data.ts";
 import { CliError } from "../../errors.ts";
+import { warn } from "../../text/output.ts";
 import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
 
 const PURGE_TIMEOUT = 30_000;
@@ -27,6 +29,11 @@ export interface Place {
 
 const ignore = (): void => {};
 const CLOCKS = { now: () => performance.now(), date: Date.now };
+
+function warnUnreadable(path: string, error: unknown): void {
+  warn(`cannot read ${path}: ${messageOf(error)}`);
+  process.exitCode = 1;
+}
 
 export class StoredSpool {
   readonly peer: string;
@@ -45,6 +52,17 @@ export class StoredSpool {
 
   read(): SpoolQueue {
     return readUnlocked(this.#directory, (disk) => readSnapshot(CLOCKS, disk, this.#folder));
+  }
+
+  /** Null if the spool cannot be read. The command then goes on with the others, and fails at its end. */
+  readOrWarn(): SpoolQueue | null {
+    try {
+      return this.read();
+    } catch (error) {
+      if (!isItemFault(error)) throw error;
+      warnUnreadable(this.path, error);
+      return null;
+    }
   }
 
   /** Returns the number of messages removed. */
@@ -100,7 +118,11 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
       }
       return readUnlocked(directory, readFolders)
         .filter(({ folder }) => only === null || folder === only)
-        .map((entry) => new StoredSpool(directory, entry));
+        .flatMap((entry) => {
+          if (entry.fault === undefined) return new StoredSpool(directory, entry);
+          warnUnreadable(join(directory, entry.folder), entry.fault);
+          return [];
+        });
     })
     .filter((spool) => ` ${spool.peer},`.includes(peer === "" ? "" : ` ${peer},`));
 }

@@ -47,14 +47,15 @@ async function find(dir: string | undefined, flags: Flags): Promise<StoredSpool[
 const age = (millis: number): string => formatDuration(Math.floor(millis / 1000) * 1000);
 
 async function list(dir: string | undefined, flags: Flags): Promise<void> {
-  const spools = (await find(dir, flags)).map((spool) => {
-    const queue = spool.read();
+  const spools = (await find(dir, flags)).flatMap((spool) => {
+    const queue = spool.readOrWarn();
+    if (queue === null) return [];
     const { peer, account, path } = spool;
     const size = { msgs: queue.count, bytes: queue.bytes };
     return { peer, account, ...size, oldest_age: age(queue.oldestAge), path };
   });
   if (flags.json === true) return outLine(toJson(spools));
-  if (spools.length === 0) return outLine("No spools found");
+  if (spools.length === 0) return process.exitCode ? undefined : outLine("No spools found");
   const rows = spools.map((one) => [
     printable(one.peer),
     printable(one.account),
@@ -69,10 +70,10 @@ async function list(dir: string | undefined, flags: Flags): Promise<void> {
 
 async function peek(dir: string | undefined, flags: Flags): Promise<void> {
   const found = (await find(dir, flags)).flatMap((spool) =>
-    spool
-      .read()
-      .peek(flags.count ?? 10, flags.subject)
-      .map((message) => ({ peer: spool.peer, message })),
+    (spool.readOrWarn()?.peek(flags.count ?? 10, flags.subject) ?? []).map((message) => ({
+      peer: spool.peer,
+      message,
+    })),
   );
   if (flags.json === true) return outLine(toJson(found.map(messageJson)));
   if (found.length === 0) outLine("No messages found");
