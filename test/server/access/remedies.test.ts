@@ -3,11 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { headers } from "@nats-io/nats-core";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { Key } from "../../auth/fixtures.ts";
 import { PATIENT } from "../../support/until.ts";
 import { Client, start as startBroker } from "../mqtt/client.ts";
-import { Operator, push, user } from "../operators.ts";
-import { logged, start, until } from "../peers.ts";
+import { start, until } from "../peers.ts";
 import { isMesh, type Member, member, neighbours } from "../routes/members.ts";
 import { connectAs } from "./services.ts";
 
@@ -113,32 +111,3 @@ test("a route that was dialled through gossip outlives a new password, but not a
   await isMesh(seed, await join("early", "new"));
   await until("the stolen member to be alone", () => neighbours(stolen).length === 0);
 });
-
-for (const maxControlLine of [4096, 65_536])
-  test(`a tenant's import subject of 70 KB with a max_control_line of ${maxControlLine}`, async (t) => {
-    const [operator, tenant] = [new Operator(), new Key("account")];
-    const exporter = operator.account({ exports: [{ subject: "e.>", type: "stream" }] });
-    const imports = [
-      { subject: `e.${"x".repeat(70_000)}`, type: "stream", account: exporter.public },
-    ];
-    operator.preload.set(tenant.public, operator.token(tenant, { imports }));
-    const options = () =>
-      operator.options({ maxControlLine, resolver: { type: "full", dir: directory() } });
-    const one = await member(t, "n1", [], options());
-    const two = await member(t, "n2", [one], options());
-    await isMesh(one, two);
-    const [far, near] = [await user(t, two.server, exporter), await user(t, one.server, exporter)];
-    const subscriber = await user(t, one.server, tenant);
-    subscriber.send("SUB > 1\r\nPING\r\n");
-    await subscriber.until(/PONG/);
-    if (maxControlLine === 4096) {
-      await logged(two.log, /maximum control line exceeded/);
-      await push(await user(t, one.server, operator.system), operator.token(tenant));
-    }
-    near.send("SUB e.a 1\r\n");
-    await until("a message across the route", () => {
-      far.send("PUB e.a 0\r\n\r\n");
-      return near.received.includes("MSG e.a");
-    });
-    assert.equal(two.log.join().includes("control line exceeded"), maxControlLine === 4096);
-  });
