@@ -146,7 +146,8 @@ export class StreamCatalog implements StreamStorage {
     const { disk } = this.#options;
     const folder = `${STREAMS}/${folderName(account)}/${folderName(name)}`;
     const known = this.#stores.get(folder);
-    if (known?.isDraft === false)
+    // Without a disk there is no recovery, so the streams of a disabled account are over.
+    if (disk && known?.isDraft === false)
       throw new StorageError("io", `stream '${account} > ${name}' is already stored`);
     known?.destroy();
     if (disk) vacateFolder(this.#context, disk, folder);
