@@ -44,6 +44,7 @@ const POOL_OVERHEAD: Millis = 1;
 const BAD_SECTOR_CODES = ["EIO", "EBADMSG", "ENODATA", "EILSEQ"];
 /** How Linux reports a damaged inode or folder. Node has no name for this number. */
 const EUCLEAN = 117;
+const UNNAMED_EUCLEAN = /^Unknown system error -117: Unknown system error -117/;
 const FORBIDDEN_CODES = ["EACCES", "EPERM"];
 /** A relative path that needs no normalizing, which would cost as much as a system call. */
 const PLAIN_PATH = /^[\w$%-][\w$%.-]*(?:\/[\w$%-][\w$%.-]*)*$/;
@@ -55,7 +56,8 @@ function storageError(error: unknown): StorageError {
   const fault = accessFault(error);
   if (fault !== null) return fault;
   if (FORBIDDEN_CODES.includes(codeOf(error))) return new SetupError(messageOf(error));
-  return new StorageError(isOutOfFiles(error) ? "busy" : "io", messageOf(error));
+  const text = messageOf(error).replace(UNNAMED_EUCLEAN, "EUCLEAN: the file system is damaged");
+  return new StorageError(isOutOfFiles(error) ? "busy" : "io", text);
 }
 
 /** Any system error other than damage means that the folder is set up wrongly, or not mounted yet. */
