@@ -27,7 +27,7 @@ export type { Cipher, Encryption } from "./pack.ts";
 export type { Wake } from "./read/read-queue.ts";
 export { readOnly } from "./read-only-disk.ts";
 export { RecordView } from "./read/segment-reader.ts";
-export { OWNER_COLUMN } from "./segment.ts";
+export { MARK_FILE, OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, readHint, replaceFile, runSteps, type Steps } from "./steps.ts";
 export { SimulatedDisk } from "./memory/simulated-disk.ts";
 export type { ScannedFrame } from "./read/segment-scan.ts";

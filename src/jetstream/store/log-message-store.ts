@@ -3,6 +3,7 @@ import { effort, type Latin1, type Task, wallTime } from "../../core/index.ts";
 import {
   DATES_NOTE,
   folderName,
+  MARK_FILE,
   onDiskFailure,
   RecordView,
   runSteps,
@@ -479,6 +480,11 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     };
     for (const consumer of assets) consumer.close(closed);
     super.close(closed);
+  }
+
+  /** A new stream is synced at once, and gets its mark afterwards. A consumer's mark can come first. */
+  protected override hasBeenSynced(): boolean {
+    return this.place.disk.size(`${this.place.folder}/${MARK_FILE}`) > 0;
   }
 
   protected override abandon(done: () => void): void {

@@ -66,7 +66,12 @@ export abstract class StoredAsset implements Durable {
     if (isDraft(disk, folder)) return true;
     if (this.log.lastSeq > 0 || this.meta !== "") return false;
     checkIsFolder(disk, folder);
-    return true;
+    return !this.hasBeenSynced();
+  }
+
+  /** Whether files without any readable content show that the creation had finished. */
+  protected hasBeenSynced(): boolean {
+    return false;
   }
 
   initialize(name: string, meta: string): void {

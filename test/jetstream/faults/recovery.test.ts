@@ -311,3 +311,18 @@ for (const how of ["is running", "was killed", "was killed, and could not be rem
     h.restart();
     equal(h.state().last_seq, 0);
   });
+
+for (const byte of [0, 0xa5])
+  test(`a stream whose files hold only the byte ${byte} is offline at each start, and not unfinished`, () => {
+    const h = filled();
+    h.clock.wait((done) => h.js.stop(done));
+    for (const [path, bytes] of filesOf(h))
+      h.disk.write(path, 0, bytes?.fill(byte) as Uint8Array, ignore);
+    for (let start = 0; start < 2; start++) {
+      h.restart({ kill: true });
+      h.advance(5000);
+      equal(create(h).error.err_code, OFFLINE);
+    }
+    equal(h.api("STREAM.DELETE.S").success, true);
+    equal(create(h).did_create, true);
+  });
