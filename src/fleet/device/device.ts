@@ -4,6 +4,7 @@ import type { Completion, Disk } from "../../storage/index.ts";
 import type { DeviceProblem } from "../contract/status.ts";
 import type { Delivery } from "./delivery.ts";
 import { Dispatcher } from "./dispatcher.ts";
+import { OutageGrace } from "./full-queue/outage-grace.ts";
 import type { Content } from "./headers.ts";
 import { HeldDelivery } from "./held-delivery.ts";
 import type { DeviceHost } from "./host.ts";
@@ -37,6 +38,7 @@ export class Device implements HubLinkOwner {
   readonly host: DeviceHost;
   readonly queue: CommandQueue;
   readonly sizes: SizeLimit;
+  readonly grace = new OutageGrace();
   hub: HubLink | null = null;
   readonly #held: HeldDelivery;
   readonly #guard: StandInGuard | null;
@@ -247,7 +249,8 @@ export class Device implements HubLinkOwner {
     this.#askForTime();
     this.#dispatcher.check(now);
     this.#serverRequests?.check();
-    hub?.results.check(now);
+    hub?.results.check(now, hub.consumerHealth(now));
+    queue.postponements.check();
     this.#run();
     if (hub !== null || queue.commands.size > 0) this.#timer.set(now + CHECK_INTERVAL);
     this.#problems.check(hub);

@@ -17,11 +17,13 @@ import {
   type Millis,
   replyOf,
   subjectOf,
+  type Subscription,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
 import {
   ACK_WAIT,
+  ackPrefix,
   deliverSubject,
   FULL_DELAY,
   inboxPrefix,
@@ -30,9 +32,10 @@ import {
 import { answerInbox } from "./answers.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
+import type { ConsumerHealth, OutageGrace } from "./full-queue/outage-grace.ts";
 import { type Content, contentOf, DELIVERED_HEADER, receiptId, termsOf } from "./headers.ts";
 import type { DeviceHost } from "./host.ts";
-import { missingPermissions, ReceiptOutlook } from "./link-checks.ts";
+import { consumerInterest, missingPermissions, ReceiptOutlook } from "./link-checks.ts";
 import { noteReceipt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
 import { type HubTime, ReceiptTimer } from "./receipt-timer.ts";
@@ -64,6 +67,7 @@ export interface HubLinkOwner {
   readonly host: DeviceHost;
   readonly queue: CommandQueue;
   readonly sizes: SizeLimit;
+  readonly grace: OutageGrace;
   /** The payload is valid only during the call. `done` learns whether the command may be acknowledged. */
   received(delivery: Delivery, content: Content, done: (isSafe: boolean) => void): void;
   /** `maxAge` is 0 for no limit. */
@@ -99,6 +103,8 @@ export class HubLink implements Intake {
   readonly #patterns: readonly Uint8Array[];
   /** Begins the reply subjects on which only the hub can answer, because nobody else knows it. */
   readonly #token: string;
+  readonly #openedAt: Millis;
+  #hasSeenConsumer = false;
   #isListening = false;
   #hasInbox = false;
   #hasInfo = false;
@@ -129,8 +135,9 @@ export class HubLink implements Intake {
     this.#token = owner.host.newToken(TOKEN_LENGTH);
     const inbox = (): Latin1 | null =>
       this.#hasInbox ? ((this.#inbox + this.#token) as Latin1) : null;
-    this.results = new ResultSender({ port, name, link, inbox, sizes: owner.sizes }, owner.queue);
-    this.#input.checkedAt = owner.host.now();
+    const { sizes, grace, queue } = owner;
+    this.#input.checkedAt = this.#openedAt = owner.host.now();
+    this.results = new ResultSender({ port, name, link, inbox, sizes, grace }, queue);
     port.setIntake(link, this);
     this.#openInbox();
   }
@@ -176,6 +183,21 @@ export class HubLink implements Intake {
 
   get hasInbox(): boolean {
     return this.#hasInbox;
+  }
+
+  /** The hub's announcement of the consumer. A restart or an election usually replaces it. */
+  get consumer(): Subscription | null {
+    const { stream } = this.#owner.queue.state;
+    return consumerInterest(this.link, this.#host.name, stream || undefined);
+  }
+
+  consumerHealth(now: Millis): ConsumerHealth {
+    const isAnnounced = this.consumer !== null;
+    this.#hasSeenConsumer ||= isAnnounced;
+    if (this.#hasSeenConsumer) return isAnnounced ? "up" : "down";
+    // Isolation hides a consumer that works.
+    if (this.hasDelivered) return "up";
+    return now < this.#openedAt + this.answerTime ? "unknown" : "down";
   }
 
   /** A live message on a command's subject is dropped, because the stream delivers it too. */
@@ -252,6 +274,15 @@ export class HubLink implements Intake {
   resume(postponed: Postponed): void {
     // If the consumer is about to repeat it anyway, a request could cause a second copy.
     if (postponed.until - this.#host.now() > MAX_BLOCK_TIME) this.#answer(postponed, "-NAK");
+  }
+
+  /**
+   * Cuts the delay of a command to `ack_wait`, if the consumer has it outstanding. Unlike a NAK, this needs no
+   * delivery number, which a hub that has lost state gives out again, and it causes no second copy.
+   */
+  shortenDelay(seq: number): void {
+    const prefix = ackPrefix(this.#host.name, this.#owner.queue.state.stream);
+    this.#send(`${prefix}1.${seq}.0.0.0`, "", "+WPI");
   }
 
   /** With `wantsAck`, the stream's acknowledgement is requested too. False if it is denied. */

@@ -1,5 +1,11 @@
 /** What a link to the hub shows about a device's permissions, consumer and receipts, without a request. */
-import { type LeafState, type Link, type Millis, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  type LeafState,
+  type Link,
+  type Millis,
+  type Subscription,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import { ackPrefix, deliverSubject, statusSubject } from "../contract/names.ts";
 
 /** What a device cannot do without, and what the permissions of this link deny. */
@@ -26,15 +32,18 @@ export function hasInterest(link: Link, subject: string): boolean {
 }
 
 /** A consumer subscribes to its acknowledgements, and the hub announces that. */
+export const consumerInterest = (link: Link, name: string, stream?: string): Subscription | null =>
+  link.subs?.get(utf8ToLatin1(`${ackPrefix(name, stream)}*.*.*.*.*`)) ?? null;
+
 export const hasConsumer = (link: Link, name: string, stream?: string): boolean =>
-  link.subs?.has(utf8ToLatin1(`${ackPrefix(name, stream)}*.*.*.*.*`)) === true;
+  consumerInterest(link, name, stream) !== null;
 
 /** A single server may announce its own name as its cluster's. */
 export const isCluster = ({ leaf }: Link): boolean =>
   leaf !== null && leaf.remoteCluster !== "" && leaf.remoteCluster !== leaf.remoteName;
 
 /** JetStream's error while a stream has no leader. */
-const UNAVAILABLE = 10008;
+export const UNAVAILABLE = 10008;
 
 /** Tells whether a link can still bring the receipt of a status, for which the readings wait. */
 export class ReceiptOutlook {

@@ -39,6 +39,7 @@ import {
   resultOf,
   SEQUENCE_HEADER,
 } from "./headers.ts";
+import { EarlierPostponements } from "./full-queue/earlier-postponements.ts";
 import { type DeviceClocks, type Expiring, HubClock } from "./hub-clock.ts";
 import { type CommandPrefix, localSubject } from "../contract/local-subject.ts";
 import { isTakenElsewhere, noteGap, noteRewind } from "./other-stores.ts";
@@ -118,6 +119,7 @@ export class CommandQueue {
   readonly state = emptyState();
   readonly clock: HubClock;
   readonly unanswered: Unanswered;
+  readonly postponements: EarlierPostponements;
   /** Until then, no request from before the start is repeated or given up. */
   readonly patientUntil: Millis;
   /** Rises when an entry is added or removed. */
@@ -162,6 +164,7 @@ export class CommandQueue {
     }
     this.clock = new HubClock(host, this.state);
     this.unanswered = new Unanswered(this.#log);
+    this.postponements = new EarlierPostponements(this.#log, host);
     this.#begun = new Set([...this.attempts.keys()].filter(({ request }) => request !== null));
     const isPatient = this.#begun.size > 0 && ++this.state.starts <= MAX_PATIENT_STARTS;
     this.patientUntil = isPatient ? host.now() + RECONNECT_TIME : 0;
@@ -400,6 +403,7 @@ export class CommandQueue {
 
   close(done: Completion): void {
     if (this.commands.size > 0) this.save();
+    this.postponements.save();
     this.#log.close(done);
   }
 

@@ -9,8 +9,9 @@ import {
 } from "../../core/index.ts";
 import { inboxPrefix, RESULTS_STREAM, resultSubject } from "../contract/names.ts";
 import type { DeviceProblem } from "../contract/status.ts";
+import type { ConsumerHealth, OutageGrace } from "./full-queue/outage-grace.ts";
 import { cutResult, headerBytes } from "./headers.ts";
-import { hasInterest } from "./link-checks.ts";
+import { hasInterest, isCluster, UNAVAILABLE } from "./link-checks.ts";
 import type { CommandQueue, Entry } from "./queue.ts";
 import type { SizeLimit } from "./size-limit.ts";
 
@@ -25,8 +26,12 @@ const PAUSE_PER_BYTE: Millis = 100;
 const UNANNOUNCED_PAUSE: Millis = 3_600_000;
 /** The election of a stream's leader causes fewer failures in a row. */
 const LASTING_FAILURES = 3;
-/** Results give way to commands only after a problem has lasted this long. */
+/** Results give way to commands only after a problem has lasted this long, and if it is no outage. */
 const EVICTION_DELAY: Millis = 10_000;
+/** While results hold up commands in an outage, the pause between tries grows no further. */
+const BLOCKING_PAUSE: Millis = 30_000;
+/** JetStream's errors that tell of an outage: no leader, not the leader, stream offline, too many requests. */
+const OUTAGE_ERRORS: ReadonlySet<number> = new Set([UNAVAILABLE, 10_009, 10_118, 10_167]);
 /** JetStream's error for a message above the stream's `max_msg_size`. */
 const TOO_LARGE = 10_054;
 /** A stream that refuses a larger result may have room for smaller ones, which then pass this many. */
@@ -39,11 +44,14 @@ export const STREAM_ACK = json.struct("ack", {
   error: json.struct("error", { err_code: json.int, description: json.string }),
 });
 
+type AckError = NonNullable<json.ValueOf<typeof STREAM_ACK>["error"]>;
+
 export interface ResultRoute {
   readonly port: IntakePort;
   readonly name: string;
   readonly link: Link;
   readonly sizes: SizeLimit;
+  readonly grace: OutageGrace;
   /** The start of the reply subjects, or null if the login has no inbox. */
   inbox(): Latin1 | null;
 }
@@ -61,7 +69,13 @@ interface Failure {
   readonly count: number;
   /** "" if the hub did not answer. */
   readonly refusal: string;
+  /** The stream works, and does not take the result. */
+  readonly isRefused: boolean;
+  /** It happened in what may be an outage, so it does not show that the stream is still failing. */
+  readonly isExcused: boolean;
   readonly retryAt: Millis;
+  /** Applies instead while results hold up commands. */
+  readonly urgentRetryAt: Millis;
   readonly minSize: number;
 }
 
@@ -73,6 +87,8 @@ export class ResultSender {
   #stream: "unannounced" | "announced" | "hidden" = "unannounced";
   #problemSince: Millis = Infinity;
   #maxSize = Infinity;
+  #consumer: ConsumerHealth = "unknown";
+  #checkedAt: Millis = Infinity;
 
   constructor(route: ResultRoute, queue: CommandQueue) {
     this.#route = route;
@@ -94,9 +110,10 @@ export class ResultSender {
     const { count = 0, refusal = "" } = this.#failed ?? {};
     const isMissing = this.#stream === "unannounced";
     if (count < (isMissing ? 1 : LASTING_FAILURES)) return null;
-    const silence = isMissing
-      ? `the hub has no stream ${RESULTS_STREAM}`
-      : `the stream ${RESULTS_STREAM} does not answer`;
+    const silence =
+      isMissing && !this.#mayBeOutage
+        ? `the hub has no stream ${RESULTS_STREAM}`
+        : `the stream ${RESULTS_STREAM} does not answer`;
     return { code: "results_not_stored", text: `cannot report results: ${refusal || silence}` };
   }
 
@@ -110,8 +127,10 @@ export class ResultSender {
     const [queue, flights, failed] = [this.#queue, this.#flights, this.#failed];
     const { problem } = this;
     this.#problemSince = problem === null ? Infinity : Math.min(this.#problemSince, now);
-    if (now >= this.#problemSince + EVICTION_DELAY) queue.evictResults();
-    const pausedFrom = failed !== null && now < failed.retryAt ? failed.minSize : Infinity;
+    const isLasting = problem?.code === "results_denied" || this.#isFailureLasting;
+    if (isLasting && now >= this.#problemSince + EVICTION_DELAY) queue.evictResults();
+    const retryAt = (queue.isFullOfResults ? failed?.urgentRetryAt : failed?.retryAt) ?? 0;
+    const pausedFrom = failed !== null && now < retryAt ? failed.minSize : Infinity;
     if (problem?.code === "results_denied" || pausedFrom === 0) return;
     let [bytes, passed] = [0, 0];
     for (const result of queue.results.values()) {
@@ -128,13 +147,18 @@ export class ResultSender {
   }
 
   /** Call it every few seconds. */
-  check(now: Millis): void {
-    const { port, link } = this.#route;
+  check(now: Millis, consumer: ConsumerHealth): void {
+    const { port, link, name, grace } = this.#route;
     this.#lookForStream();
+    const isFailing = this.#failed !== null && this.#queue.results.size > 0;
+    grace.observe(Math.max(0, now - this.#checkedAt), consumer, isFailing);
+    [this.#consumer, this.#checkedAt] = [consumer, now];
+    if (!grace.hasSeenStream && isCluster(link) && hasInterest(link, resultSubject(name, "0")))
+      grace.streamWorks();
     for (const flight of this.#flights.values()) {
       if (now < flight.deadline) continue;
       if ((link.paced?.confirmed(false) ?? 0) >= flight.position)
-        return this.#fail(flight, "", now);
+        return this.#fail(flight, null, now);
       // On a slow line the result may still be on its way. A PONG shows that the hub has read it.
       port.confirmMessages(link, true);
       flight.deadline = now + (link.paced?.line.answerTime ?? 0);
@@ -155,12 +179,27 @@ export class ResultSender {
     this.#flights.delete(seq);
     if (flight !== undefined) this.#route.sizes.passed(flight.size);
     if (error === undefined) {
+      this.#route.grace.streamWorks();
       if (result !== undefined) this.#queue.remove(result);
       if ((result?.size ?? 0) >= (this.#failed?.minSize ?? 0) || this.#queue.results.size === 0)
         [this.#failed, this.#problemSince] = [null, Infinity];
     } else if (error.err_code === TOO_LARGE && flight?.hasAnswer === true)
       this.#maxSize = Math.min(this.#maxSize, flight.size >> 1);
-    else if (flight !== undefined) this.#fail(flight, error.description ?? "", now);
+    else if (flight !== undefined) this.#fail(flight, error, now);
+  }
+
+  get #mayBeOutage(): boolean {
+    // A single server announces each stream that it has.
+    const isAbsent = this.#stream === "unannounced" && !isCluster(this.#route.link);
+    return this.#consumer !== "up" || this.#route.grace.lasts(isAbsent);
+  }
+
+  /** An announcement would have ended the failure, so a stream without one needs no further try. */
+  get #isFailureLasting(): boolean {
+    const failed = this.#failed;
+    if (failed === null) return false;
+    if (failed.isRefused) return true;
+    return !this.#mayBeOutage && (!failed.isExcused || this.#stream === "unannounced");
   }
 
   /** A stream's leader subscribes to its subjects, so new interest ends the pause. */
@@ -196,7 +235,10 @@ export class ResultSender {
     });
   }
 
-  #fail({ size, hasAnswer }: Flight, refusal: string, now: Millis): void {
+  #fail({ size, hasAnswer }: Flight, error: AckError | null, now: Millis): void {
+    const refusal = error?.description ?? "";
+    const isRefused = error !== null && !OUTAGE_ERRORS.has(error.err_code ?? 0);
+    const isExcused = !isRefused && this.#mayBeOutage;
     const count = (this.#failed?.count ?? 0) + 1;
     const longest = Math.max(MAX_PAUSE, size * PAUSE_PER_BYTE);
     const pause =
@@ -207,6 +249,9 @@ export class ResultSender {
     // The stream refuses even a result without its answer, so the next try needs a raised limit anyway.
     if (!hasAnswer) this.#maxSize = Infinity;
     const minSize = refusal !== "" && size > LARGE_BYTES ? size / 2 : 0;
-    this.#failed = { count, refusal, retryAt: now + pause, minSize };
+    const isUrgent = isExcused && this.#stream !== "unannounced";
+    const urgentPause = isUrgent ? Math.max(BLOCKING_PAUSE, size * PAUSE_PER_BYTE) : pause;
+    const [retryAt, urgentRetryAt] = [now + pause, now + Math.min(pause, urgentPause)];
+    this.#failed = { count, refusal, isRefused, isExcused, retryAt, urgentRetryAt, minSize };
   }
 }

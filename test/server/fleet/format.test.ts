@@ -4,6 +4,7 @@ import { cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/delivery.ts";
+import { EarlierPostponements } from "../../../src/fleet/device/full-queue/earlier-postponements.ts";
 import { CommandQueue } from "../../../src/fleet/device/queue.ts";
 import { emptyState } from "../../../src/fleet/device/records.ts";
 import { Unanswered } from "../../../src/fleet/device/unanswered.ts";
@@ -127,6 +128,21 @@ test("the note of unanswered requests is read in version 1, and ignored in a lat
       setNote() {},
     }).get(7);
   deepEqual([read(1), read(2)], [request, undefined]);
+});
+
+test("the note of postponed commands is read in version 1, without those whose delay has run out", () => {
+  const read = (version: number, date: number) =>
+    new EarlierPostponements(
+      {
+        getNote: () => `{"version":${version},"date":1800000000000,"commands":[7,540,9,600]}`,
+        setNote() {},
+      },
+      { now: () => 0, date: () => date },
+    ).takeUnasked(10);
+  deepEqual(
+    [read(1, 1.8e12), read(1, 1.8e12 + 550_000), read(1, 0), read(2, 1.8e12)],
+    [[7, 9], [9], [7, 9], []],
+  );
 });
 
 test("the note of a missed receipt is read in version 1, and ignored in a later one", async () => {
