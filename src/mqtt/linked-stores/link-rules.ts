@@ -83,6 +83,15 @@ export class LinkRules {
     this.#repeats = {};
   }
 
+  /** HOT PATH. A consumer delivers over a new link before `locate` has found it, and its rules may be new too. */
+  deliveredOver(source: Link | null): void {
+    const last = this.#link;
+    if (last === null || last.state === "active") return;
+    const [now, before] = [source?.leaf, last.leaf];
+    if (now?.solicited === before?.solicited && now?.remoteDomain === before?.remoteDomain)
+      this.#link = source;
+  }
+
   /** HOT PATH. Whether the message in `frames` must not be sent to the store. */
   deniesExport(frames: Frames): boolean {
     this.#refresh();

@@ -138,6 +138,14 @@ export class PublishEncoder {
     return this.#loadSubject(subject, 0, subject.length);
   }
 
+  /** Whether the loaded message is within the client's maximum packet size. */
+  fits(to: Recipient, qos: number, subscriptionId: number, more = ""): boolean {
+    const last = to.isV5 ? this.#lastProperties(subscriptionId, this.#expires) : "";
+    const propertiesSize = this.facts.properties.length + more.length + last.length;
+    const listSize = to.isV5 ? varintSize(propertiesSize) + propertiesSize : 0;
+    return fits(to, 2 + this.#topicLength + (qos > 0 ? 2 : 0) + listSize + this.#payload.length);
+  }
+
   /** Writes the loaded message at QoS 0, unless it is too large for the client. */
   send(to: Recipient, flags: number, subscriptionId: number, more = ""): void {
     const { facts } = this;

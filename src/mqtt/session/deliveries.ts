@@ -136,6 +136,9 @@ export class Deliveries {
     const isRequest = client.isV5 && m.replyEnd !== 0 && !facts.hasResponseTopic;
     const more = isRequest ? replyProperty(replyOf(m)) : "";
     const qos = Math.min(filter.qos, facts.qos || facts.requestedQos || Number(onRead !== null));
+    // The engine then tries another member of the group.
+    if (filter.queue !== "" && onRead === null && !encoder.fits(client, qos, filter.id, more))
+      return 0;
     sub.delivered++;
     if (facts.hasResponseTopic) this.#allowAnswer(m);
     if (qos === 0) {
@@ -172,16 +175,33 @@ export class Deliveries {
     }
   }
 
-  /** Delivers a message of a shared subscription's consumer. */
+  /** Loads a message of a shared subscription's consumer. False if it is for no member, as after its expiry. */
+  loadShared(filter: Filter, m: Message): boolean {
+    const { subjectStart } = deliveryInfo;
+    if (filter.skipsDollar && m.bytes[subjectStart] === DOLLAR) return false;
+    return this.#context.encoder.load(m, subjectStart, m.replyEnd, this);
+  }
+
+  /** Whether the client may get a stored message as a member of the filter's group. */
+  mayShare(filter: Filter, subject: Latin1): boolean {
+    return filter.qos > 0 && this.mayReceive(filter, subject);
+  }
+
+  /** Whether the loaded message is small enough for the client at QoS 1. */
+  fits(filter: Filter): boolean {
+    return this.#context.encoder.fits(this.#client, 1, filter.id);
+  }
+
+  /** Delivers the loaded message of a shared subscription's consumer. */
   takeShared(filter: Filter, m: Message, receipt: Receipt): void {
-    const isLoaded = this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, this);
-    if (isLoaded && this.#wants(filter, m))
+    if (this.#wants(filter, m))
       this.#addStored(this.#context.encoder.keep(), filter, receipt, SHARED_COPY, 0);
   }
 
   /** Whether a filter matches a subject, and the client may see it. */
   mayReceive(filter: Filter, subject: Latin1): boolean {
-    const isDenied = this.#client.link.permissions?.subscribe.denies(subject, "") === true;
+    const rules = this.#client.link.permissions?.subscribe;
+    const isDenied = rules?.denies(subject, filter.queue) === true;
     return !isDenied && filter.match(latin1Bytes(subject), 0, subject.length) !== null;
   }
 

@@ -20,6 +20,7 @@ export const RETAIN_AS_PUBLISHED = 8;
 export const retainHandling = (options: number): number => (options >> 4) & 3;
 
 const DOLLAR = 36;
+const NO_CONSUMERS: readonly string[] = [];
 
 export class Filter {
   readonly text: Latin1;
@@ -34,6 +35,8 @@ export class Filter {
   since = 0;
   /** What it counts towards the limit of a session's stored filters. */
   storedSize = 0;
+  /** For a shared subscription: the consumers that may have messages for this member. */
+  consumers: readonly string[] = NO_CONSUMERS;
   isRemoved = false;
   subs: readonly Subscription[] = [];
   #patterns: readonly Uint8Array[] | null = null;

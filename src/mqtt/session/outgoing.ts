@@ -216,7 +216,8 @@ export class Outgoing {
         (receipt === null ? this.#unstoredId() : usualId(receipt.seq, delivery.copy));
       while (this.#inFlight.has(id)) id = (id % MAX_PACKET_ID) + 1;
       delivery.id = id;
-      if (delivery.filter?.isRemoved === true || hasExpired || !this.#transmit(delivery)) {
+      const isWithdrawn = receipt?.mayBeSent?.() === false || delivery.filter?.isRemoved === true;
+      if (isWithdrawn || hasExpired || !this.#transmit(delivery)) {
         delivery.onRead?.(false);
         this.#settle(delivery);
       } else {

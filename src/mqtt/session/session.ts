@@ -27,13 +27,15 @@ import { NEVER } from "../packets/connect.ts";
 import type { Subscribe } from "../packets/requests.ts";
 import { deliveryInfo, Feed, type FeedReader, type Receipt } from "../store/feed.ts";
 import type { RetainedMessages } from "../store/retained.ts";
-import { RECORD_VERSION, type SessionRecord } from "../store/session-record.ts";
+import { consumersOf, RECORD_VERSION, type SessionRecord } from "../store/session-record.ts";
 import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
 import { Deliveries } from "./deliveries.ts";
 import { Filter, NO_LOCAL, RETAIN_AS_PUBLISHED, retainHandling } from "./filter.ts";
 import type { OutgoingClient } from "./outgoing.ts";
 import { RetainedReplay } from "./retained-replay.ts";
-import { Share, ShareMemory } from "./share.ts";
+import { Share } from "./share.ts";
+import { ShareMemory } from "./share-memory.ts";
+import { consumerFor } from "./share-reader.ts";
 import { StoredFilters } from "./stored-filters.ts";
 
 /** How long the consumer of a session that is not persistent outlives a crash or a link failure. */
@@ -165,10 +167,12 @@ export class Session implements FeedReader {
   *restore(retained: RetainedMessages, queues: LocalQueues): Procedure {
     const earlier = this.#earlier;
     if (earlier === null || !this.isReading) return;
-    yield* this.#each(earlier.filters, ({ filter: text, options, id, since }) => {
+    yield* this.#each(earlier.filters, (stored) => {
+      const { filter: text, options, id, since } = stored;
       const filter = this.#filterFor(utf8ToLatin1(text));
       if (typeof filter === "number") return;
       filter.since = since;
+      if (filter.queue !== "") filter.consumers = consumersOf(stored);
       this.#countStored(filter, Infinity);
       this.#activate(filter, options, id);
     });
@@ -275,7 +279,7 @@ export class Session implements FeedReader {
     if (!this.isReading || this.#earlier !== null) return;
     yield* this.#configure(this.deliveries.stored, true);
     this.#feed?.reset();
-    for (const share of this.#shares?.values() ?? []) yield* share.join(this.#lifetime);
+    for (const share of this.#shares?.values() ?? []) yield* share.join();
   }
 
   /** Writes the record at the next flush, once for all callers. */
@@ -319,11 +323,12 @@ export class Session implements FeedReader {
       sent: closed === null ? null : progress.sent,
       filters:
         this.#earlier?.filters ??
-        [...this.#filters.values()].map(({ text, options, id, since }) => ({
+        [...this.#filters.values()].map(({ text, options, id, since, consumers }) => ({
           filter: latin1ToUtf8(text),
           options,
           id,
           since,
+          ...(consumers.length > 0 && { consumers }),
         })),
     };
     const payload = Range.of(utf8Bytes(JSON.stringify(record)));
@@ -434,6 +439,7 @@ export class Session implements FeedReader {
     const filter = new Filter(text, parsed);
     const code = filter.subscribe(this.#store.context.engine, link);
     if (code !== REASON.success) return code;
+    if (known !== undefined) filter.consumers = known.consumers;
     this.#filters.set(text, filter);
     this.#client.filterAdded(filter);
     return filter;
@@ -453,6 +459,11 @@ export class Session implements FeedReader {
     this.hasNoLocal ||= (options & NO_LOCAL) !== 0;
     filter.options = options;
     filter.id = id;
+    // The record is written before the member joins.
+    if (filter.queue !== "" && filter.qos > 0 && filter.consumers.length === 0)
+      filter.consumers = [
+        consumerFor({ store: this.#store, filter, link: this.#client.link }).name,
+      ];
     for (const sub of filter.subs) this.deliveries.filters.set(sub, filter);
   }
 
@@ -523,18 +534,18 @@ export class Session implements FeedReader {
     for (const filter of this.#filters.values()) {
       if (this.#isClosed) return;
       if (filter.queue === "" || filter.qos === 0 || this.#shares?.has(filter) === true) continue;
-      const isReading = (): boolean => this.isReading;
-      const memory = (this.#shareMemory ??= new ShareMemory(this.#store));
-      const share = new Share(this.#store, filter, memory, {
-        get isReading() {
-          return isReading();
-        },
-        take: (m, receipt) => {
-          if (this.#mayReceive(m)) this.deliveries.takeShared(filter, m, receipt);
-        },
+      const share = new Share({
+        store: this.#store,
+        filter,
+        memory: (this.#shareMemory ??= new ShareMemory(this.#store)),
+        deliveries: this.deliveries,
+        link: this.#client.link,
+        isReading: () => this.isReading,
+        sessionLifetime: () => this.#lifetime,
+        storeFailed: (error) => this.#client.storeFailed(error),
       });
       (this.#shares ??= new Map()).set(filter, share);
-      yield* share.join(this.#lifetime);
+      yield* share.join();
     }
   }
 }

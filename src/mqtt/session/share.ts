@@ -1,180 +1,76 @@
 /**
- * A client's membership in a shared subscription at QoS 1. The group has one consumer, which
- * delivers to a queue group. A member that leaves returns its unacknowledged messages to the group.
+ * A client's membership in a shared subscription at QoS 1. The members with the same rules have one consumer,
+ * which delivers to a queue group. A member whose rules have changed reads the consumer for its new rules.
+ * That one may have only the messages from now on, so the member also finishes the backlog of the old one.
  */
-import {
-  accountHash,
-  collide,
-  effort,
-  latin1,
-  type Latin1,
-  latin1ToUtf8,
-  type Link,
-  type Message,
-  type Millis,
-  type Procedure,
-  type Subscription,
-  utf8ToLatin1,
-} from "../../core/index.ts";
-import { textRange } from "../messages/publisher.ts";
-import { QueueMemory } from "../queue-memory.ts";
-import {
-  deliveredSize,
-  deliveryInfo,
-  type FeedReader,
-  READ_AHEAD_SHARE,
-  type Receipt,
-} from "../store/feed.ts";
-import {
-  BYTES_PER_STEP,
-  CONSUMER_NOT_SAVED,
-  MESSAGES,
-  NANOS_PER_MILLI,
-  type Store,
-} from "../store/store.ts";
-import type { Filter } from "./filter.ts";
+import { goQuote, type Procedure } from "../../core/index.ts";
+import { MESSAGES } from "../store/store.ts";
+import { consumerFor, type Member, ShareReader } from "./share-reader.ts";
 
-/** How long a group's queue is kept while no member is connected: at least and at most. */
-const MIN_LIFETIME: Millis = 5000;
-const MAX_LIFETIME: Millis = 24 * 3_600_000;
-const CONSUMER_EXISTS = 10148;
-const QUEUE = "members" as Latin1;
-const ACK = textRange("");
-const NAK = textRange("-NAK");
-/** Further skipped messages are not noted, and return to their group after `ack_wait`. */
-const MAX_SKIPPED = 4096;
-
-/** The memory that all shared subscriptions of one client have together. */
-export class ShareMemory extends QueueMemory {
-  readonly #store: Store;
-  /** The acknowledgement subjects of the messages that did not fit, by consumer and sequence. */
-  readonly #skipped = new Map<string, string>();
-
-  constructor(store: Store) {
-    super(store.context.engine, store.account, READ_AHEAD_SHARE);
-    this.#store = store;
-  }
-
-  /** Counts a message, or notes that it must be requested again. */
-  admits(size: number, consumer: string, seq: number, ackSubject: string): boolean {
-    const skipped = this.#skipped;
-    if (skipped.size > 0) skipped.delete(`${consumer} ${seq}`);
-    const fits = this.exceeded === null;
-    if (fits) this.add(size);
-    else if (skipped.size < MAX_SKIPPED) skipped.set(`${consumer} ${seq}`, ackSubject);
-    return fits;
-  }
-
-  /** Also returns one skipped message to its group, or all of them if no delivery is open. */
-  release(size: number): void {
-    this.add(-size);
-    for (const [key, subject] of this.#skipped) {
-      this.#skipped.delete(key);
-      this.#store.context.port.defer(() => this.#store.send(subject, NAK));
-      if (this.used > 0) return;
-    }
-  }
-}
+/** How many of a filter's consumers its session's record names. */
+const MAX_RECORDED = 8;
 
 export class Share {
-  readonly #store: Store;
-  readonly #filter: Filter;
-  readonly #reader: FeedReader;
-  /** The acknowledgement subjects of the open deliveries, by sequence. */
-  readonly #open = new Map<number, string>();
-  #openBytes = 0;
-  readonly #memory: ShareMemory;
-  #sub: Subscription | null = null;
+  readonly #member: Member;
+  #current: ShareReader;
+  /** The readers of earlier consumers, which have a backlog or open deliveries. */
+  readonly #earlier = new Set<ShareReader>();
 
-  constructor(store: Store, filter: Filter, memory: ShareMemory, reader: FeedReader) {
-    this.#memory = memory;
-    this.#store = store;
-    this.#filter = filter;
-    this.#reader = reader;
+  constructor(member: Member) {
+    this.#member = member;
+    this.#current = this.#newReader(consumerFor(member).name);
+    for (const name of member.filter.consumers)
+      if (name !== this.#current.name) this.#earlier.add(this.#newReader(name).retire());
+    this.#record();
   }
 
   /** Creates the group's consumer if necessary. A persistent member extends its lifetime. */
-  *join(sessionLifetime: Millis): Procedure {
-    const store = this.#store;
-    const { port, host } = store.context;
-    const { ackWait, maxAckPending, consumerInactiveThreshold } = host.settings;
-    const subjects = this.#filter.subs.map(
-      ({ subject }) => MESSAGES.prefix + latin1ToUtf8(subject),
-    );
-    const parts = [this.#filter.queue, ...subjects, ...this.#denied()];
-    const name = `share_${accountHash(parts.join(" "))}`;
-    const subject = `$MQTT.sub.${store.identity}_${name}` as Latin1;
-    const lifetime = Math.min(sessionLifetime, consumerInactiveThreshold || MAX_LIFETIME);
-    const config = {
-      durable_name: name,
-      deliver_subject: subject,
-      deliver_group: QUEUE,
-      deliver_policy: "new",
-      filter_subjects: subjects,
-      ack_policy: "explicit",
-      ack_wait: ackWait * NANOS_PER_MILLI,
-      max_ack_pending: maxAckPending,
-      inactive_threshold: Math.max(MIN_LIFETIME, lifetime) * NANOS_PER_MILLI,
-    };
-    const request = { stream_name: MESSAGES.name, config, action: lifetime > 0 ? "" : "create" };
-    // The members must be able to take the messages that fill a disk.
-    const action = `CONSUMER.CREATE.${MESSAGES.name}.${name}`;
-    yield* store.call(action, request, CONSUMER_EXISTS, CONSUMER_NOT_SAVED);
-    if (this.#sub !== null || this.#filter.isRemoved || !this.#reader.isReading) return;
-    const receive = (source: Link | null, m: Message): number => this.#receive(source, m, name);
-    this.#sub = port.subscribe(store.account, subject, { receive }, QUEUE);
+  *join(): Procedure {
+    const { store } = this.#member;
+    const waiting = [...this.#earlier].filter(({ isFinishing }) => !isFinishing);
+    const { delivered } = yield* this.#current.join();
+    if (waiting.length === 0) return;
+    // The consumer has every message after its last delivery. A tolerated error does not tell that position.
+    const lastSeq =
+      delivered?.stream_seq ||
+      (yield* store.call(`STREAM.INFO.${MESSAGES.name}`, null)).state?.last_seq;
+    for (const reader of waiting) this.#start(reader.finish(lastSeq ?? Infinity));
   }
 
   leave(): void {
-    const { port } = this.#store.context;
-    if (this.#sub !== null) port.unsubscribe(this.#sub);
-    const open = [...this.#open.values()];
-    this.#open.clear();
-    port.defer(() => {
-      for (const subject of open) this.#store.send(subject, NAK);
+    for (const reader of [this.#current, ...this.#earlier]) reader.leave();
+  }
+
+  #newReader(name: string): ShareReader {
+    const reader: ShareReader = new ShareReader(this.#member, name, {
+      outdated: () => this.#move(),
+      finished: () => {
+        this.#earlier.delete(reader);
+        this.#record();
+      },
     });
-    this.#memory.release(this.#openBytes);
-    this.#openBytes = 0;
+    return reader;
   }
 
-  /**
-   * The member's deny rules that cut into the filter. Members with other rules read another
-   * consumer, because a member discards the messages that it may not see. If the link to the store
-   * denies a part of the filter, this server's members have a consumer of their own.
-   */
-  #denied(): string[] {
-    const rules = this.#filter.subs.flatMap(({ link, subject }) =>
-      (link.permissions?.subscribe.rules.deny ?? []).filter((rule) =>
-        collide(utf8ToLatin1(rule.trim().split(/\s/)[0] ?? ""), subject),
-      ),
-    );
-    const { rules: ofLink } = this.#store;
-    const isLimited = this.#filter.subs.some(({ subject }) => ofLink.deniesPartOf(subject));
-    const parts = rules.toSorted().map((rule) => `!${rule}`);
-    return isLimited ? [...parts, `@${ofLink.origin}`] : parts;
+  #move(): void {
+    const { store, filter, link } = this.#member;
+    const text = `MQTT filter ${goQuote(filter.text)} may no longer receive some of its topics, and leaves those to the other members of its group`;
+    store.context.engine.log("notice", link, text);
+    this.#earlier.add(this.#current.retire());
+    this.#current = this.#newReader(consumerFor(this.#member).name);
+    this.#record();
+    this.#start(this.join());
   }
 
-  #receive(source: Link | null, m: Message, consumer: string): number {
-    if (!this.#reader.isReading || !deliveryInfo.read(source, m, MESSAGES)) return 0;
-    const { seq, ackEnd } = deliveryInfo;
-    if (this.#open.has(seq)) return 1;
-    const subject = latin1(m.bytes, m.replyStart, ackEnd);
-    const size = deliveredSize(m, 1);
-    // Each group's consumer has copied the message, even if it is skipped here.
-    effort.steps += (size / BYTES_PER_STEP) | 0;
-    if (!this.#memory.admits(size, consumer, seq, subject)) return 1;
-    this.#open.set(seq, subject);
-    this.#openBytes += size;
-    const settled = (): void => {
-      if (receipt.open > 0 || !this.#open.delete(seq)) return;
-      this.#openBytes -= size;
-      this.#memory.release(size);
-      this.#store.context.port.defer(() => this.#store.send(subject, ACK));
-    };
-    const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled } };
-    this.#reader.take(m, receipt);
-    receipt.open--;
-    settled();
-    return 1;
+  #record(): void {
+    const names = [...this.#earlier, this.#current].map(({ name }) => name);
+    this.#member.filter.consumers = [...new Set(names)].slice(-MAX_RECORDED);
+  }
+
+  #start(work: Procedure): void {
+    const member = this.#member;
+    member.store.context.port.start(work, (error) => {
+      if (error !== null && member.isReading()) member.storeFailed(error);
+    });
   }
 }

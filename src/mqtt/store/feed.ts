@@ -33,6 +33,8 @@ const NOTHING = new Range();
 
 /** The numbers in the reply subject of a delivery. One instance is reused. */
 class DeliveryInfo {
+  /** 1 for the first delivery of the message. */
+  attempt = 0;
   seq = 0;
   consumerSeq = 0;
   pending = 0;
@@ -58,6 +60,7 @@ class DeliveryInfo {
       else if (k === 4) this.date = value / NANOS_PER_MILLI;
       else if (k === 3) this.consumerSeq = value;
       else if (k === 2) this.seq = value;
+      else this.attempt = value;
     }
     this.numbersAt = at + 1;
     this.ackEnd = end;
@@ -78,6 +81,8 @@ export interface Receipt {
   /** The feed's floor has reached it. */
   isPassed: boolean;
   readonly feed: { settled(): void };
+  /** Asked before the first transmission. A shared subscription returns a refused message to its group. */
+  readonly mayBeSent?: () => boolean;
 }
 
 /** The memory for the deliveries of a stored message, which share its bytes. */
@@ -212,6 +217,7 @@ export class Feed {
   #receive(source: Link | null, m: Message): number {
     const info = deliveryInfo;
     if (!this.#reader.isReading || !info.read(source, m, this.#stream)) return 1;
+    this.#store.rules.deliveredOver(source);
     const { seq, consumerSeq } = info;
     if (consumerSeq !== 1 && consumerSeq !== this.#lastConsumerSeq + 1) {
       const { engine, host } = this.#store.context;

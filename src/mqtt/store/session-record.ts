@@ -12,6 +12,8 @@ interface StoredFilter {
   readonly id: number;
   /** The subscription gets only stored messages after this sequence. */
   readonly since: number;
+  /** For a shared subscription: the consumers that may have messages for this member. */
+  readonly consumers?: readonly string[];
 }
 
 /** How far the deliveries to a client have come. */
@@ -67,3 +69,7 @@ export function parseRecord(payload: Uint8Array): SessionRecord {
     throw new StoreError("the session record is damaged");
   return record as SessionRecord;
 }
+
+/** The names become parts of subjects, so any that Frond cannot have written is left out. */
+export const consumersOf = ({ consumers }: StoredFilter): string[] =>
+  Array.isArray(consumers) ? consumers.map(String).filter((name) => /^share_\w+$/.test(name)) : [];

@@ -48,6 +48,15 @@ test("a session and a held message of format version 1 are restored", async (t) 
   assert.deepEqual([topic, payload, properties], ["cmd/a", "held", bytes(0x0b, 3)]);
 });
 
+test("a session record with the consumers of a shared subscription is restored", async (t) => {
+  const shared = { filter: "$share/g/jobs", options: 1, id: 0, since: 0 };
+  const filters = [{ ...shared, consumers: ["share_GONE", "not a name", 7] }];
+  const server = await withRecord(t, JSON.stringify({ ...JSON.parse(RECORD), filters }));
+  const client = await Client.connect(server, { id: "pump", resume: true });
+  await client.publish("jobs", "job", 1);
+  assert.equal((await client.message()).payload, "job");
+});
+
 test("a session record of a later version is refused, not replaced", async (t) => {
   const client = Client.open(await withRecord(t, '{"version":2}'), true);
   client.send(connectPacket({ id: "pump", v5: true }));

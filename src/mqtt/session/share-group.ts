@@ -1,0 +1,157 @@
+/**
+ * This server's readers of one consumer of a shared subscription. The consumer hands a message to any of
+ * them, and that one may be unable to receive it, for example after a change of its permissions. Then:
+ *
+ * 1. Another reader on this server takes the message.
+ * 2. If it is too large for them, members on other servers get a few chances. Then it is discarded.
+ * 3. If the rules that name the consumer deny it, no member of this consumer may receive it, and it is discarded.
+ * 4. Otherwise it stays in the consumer, for members that are elsewhere or away. The readers whose rules have
+ *    changed move to the consumer for their new rules, so that such messages do not fill their window.
+ */
+import {
+  copyOf,
+  goQuote,
+  latin1,
+  type Latin1,
+  type Link,
+  type Message,
+  replyOf,
+} from "../../core/index.ts";
+import { textRange } from "../messages/publisher.ts";
+import { deliveryInfo } from "../store/feed.ts";
+import type { Store } from "../store/store.ts";
+
+const ACK = textRange("");
+const NAK = textRange("-NAK");
+/** Further messages are not noted, and return to the group after `ack_wait`. */
+const MAX_HELD = 65_536;
+const MAX_OVERSIZED_DELIVERIES = 10;
+
+/** `notForMe`: the reader is leaving, or gets this message from another consumer. */
+export type Verdict = "wanted" | "denied" | "tooLarge" | "notForMe";
+
+/** The consumer's delivery that `deliveryInfo` describes, and that the encoder has loaded. */
+export interface SharedMessage {
+  readonly m: Message;
+  readonly seq: number;
+  readonly subject: Latin1;
+  readonly ackSubject: string;
+  /** The link to the store denies it to all readers on this server. */
+  readonly isDeniedByLink: boolean;
+}
+
+export interface GroupReader {
+  /** Whether the consumer's name still describes the member's rules. */
+  readonly isCurrent: boolean;
+  judge(message: SharedMessage): Verdict;
+  take(message: SharedMessage): void;
+  /** The member may not receive a message that stays in the consumer. */
+  move(): void;
+}
+
+const groups = new WeakMap<Store, Map<Latin1, ShareGroup>>();
+
+/** Acknowledges a delivery, or returns it to its group. */
+export function answer(store: Store, ackSubject: string, isDone: boolean): void {
+  store.context.port.defer(() => store.send(ackSubject, isDone ? ACK : NAK));
+}
+
+export class ShareGroup {
+  readonly #store: Store;
+  readonly #deliverSubject: Latin1;
+  readonly #readers = new Set<GroupReader>();
+  /** The acknowledgement subjects of the messages that stay in the consumer, by sequence. */
+  readonly #held = new Map<number, string>();
+  #hasWarned = false;
+
+  private constructor(store: Store, deliverSubject: Latin1) {
+    this.#store = store;
+    this.#deliverSubject = deliverSubject;
+  }
+
+  static join(store: Store, deliverSubject: Latin1, reader: GroupReader): ShareGroup {
+    const all = groups.get(store) ?? new Map<Latin1, ShareGroup>();
+    const group = all.get(deliverSubject) ?? new ShareGroup(store, deliverSubject);
+    groups.set(store, all.set(deliverSubject, group));
+    group.#readers.add(reader);
+    group.#returnHeld();
+    return group;
+  }
+
+  /** The number of places in the consumer's window that are taken by messages for other members. */
+  get heldCount(): number {
+    return this.#held.size;
+  }
+
+  leave(reader: GroupReader): void {
+    this.#readers.delete(reader);
+    if (this.#readers.size > 0) return;
+    groups.get(this.#store)?.delete(this.#deliverSubject);
+    this.#returnHeld();
+  }
+
+  /** Takes the delivery that `deliveryInfo` describes. `load` returns false for a message that no client can get. */
+  receive(reader: GroupReader, source: Link | null, m: Message, load: () => boolean): void {
+    const store = this.#store;
+    const { seq, ackEnd, subjectStart } = deliveryInfo;
+    const ackSubject = latin1(m.bytes, m.replyStart, ackEnd);
+    this.#held.delete(seq);
+    if (!load()) return answer(store, ackSubject, true);
+    const subject = latin1(m.bytes, subjectStart, m.replyEnd);
+    store.rules.deliveredOver(source);
+    const isDeniedByLink = store.rules.deniesDelivery(m, deliveryInfo);
+    const message = { m, seq, subject, ackSubject, isDeniedByLink };
+    if (reader.judge(message) === "wanted") reader.take(message);
+    else this.#passOn(source, message);
+  }
+
+  #passOn(source: Link | null, message: SharedMessage): void {
+    const denied: GroupReader[] = [];
+    let isTooLarge = false;
+    for (const reader of this.#readers) {
+      const verdict = reader.judge(message);
+      if (verdict === "denied") denied.push(reader);
+      isTooLarge ||= verdict === "tooLarge";
+      if (verdict !== "wanted") continue;
+      // The readers take turns.
+      this.#readers.delete(reader);
+      this.#readers.add(reader);
+      return reader.take(message);
+    }
+    if (isTooLarge) return this.#passOnOversized(source, message);
+    if (denied.some(({ isCurrent }) => isCurrent)) answer(this.#store, message.ackSubject, true);
+    else {
+      if (this.#held.size < MAX_HELD) this.#held.set(message.seq, message.ackSubject);
+      for (const reader of denied) reader.move();
+    }
+  }
+
+  #passOnOversized(source: Link | null, { m, subject, ackSubject }: SharedMessage): void {
+    const store = this.#store;
+    const { engine, port } = store.context;
+    const subs = store.account.sublist.match(this.#deliverSubject, []);
+    const remote = subs.filter(({ link, queue }) => link.kind.isServer && queue !== "");
+    if (remote.length === 0 || deliveryInfo.attempt >= MAX_OVERSIZED_DELIVERIES) {
+      answer(store, ackSubject, true);
+      if (this.#hasWarned) return;
+      this.#hasWarned = true;
+      const text = `An MQTT shared subscription discards a message on ${goQuote(subject)}, and any others that exceed the maximum packet size of its members`;
+      return engine.log("warn", null, text);
+    }
+    if (source?.kind.isServer === true) return answer(store, ackSubject, false);
+    // A store prefers the members on its own server, so a returned message would only come back.
+    const headerEnd = m.payloadStart + m.headerLength;
+    const copy = {
+      subject: this.#deliverSubject,
+      reply: replyOf(m),
+      header: m.headerLength === 0 ? null : copyOf(m.bytes, m.payloadStart, headerEnd),
+      payload: copyOf(m.bytes, headerEnd, m.payloadStart + m.size),
+    };
+    port.defer(() => port.publishTo(store.account, remote, copy));
+  }
+
+  #returnHeld(): void {
+    for (const ackSubject of this.#held.values()) answer(this.#store, ackSubject, false);
+    this.#held.clear();
+  }
+}

@@ -1,0 +1,274 @@
+/** One member's reading of one consumer of a shared subscription. Its unacknowledged messages return to the group when it leaves. */
+import {
+  accountHash,
+  collide,
+  effort,
+  type Latin1,
+  latin1ToUtf8,
+  type Link,
+  type Message,
+  type Millis,
+  type Procedure,
+  type Subscription,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import { StoreError } from "../errors.ts";
+import { type Answer, wholeConfigOf } from "../store/answers.ts";
+import { CONSUMER_NOT_FOUND, deliveredSize, deliveryInfo, type Receipt } from "../store/feed.ts";
+import {
+  BYTES_PER_STEP,
+  CONSUMER_NOT_SAVED,
+  MESSAGES,
+  NANOS_PER_MILLI,
+  type Store,
+} from "../store/store.ts";
+import type { Deliveries } from "./deliveries.ts";
+import type { Filter } from "./filter.ts";
+import {
+  answer,
+  type GroupReader,
+  type SharedMessage,
+  ShareGroup,
+  type Verdict,
+} from "./share-group.ts";
+import type { ShareMemory } from "./share-memory.ts";
+
+/** How long a group's queue is kept while no member is connected: at least and at most. */
+const MIN_LIFETIME: Millis = 5000;
+const MAX_LIFETIME: Millis = 24 * 3_600_000;
+const CONSUMER_EXISTS = 10148;
+const QUEUE = "members" as Latin1;
+/** The pauses between the looks at a consumer whose backlog a member is finishing. */
+const [MIN_POLL_PAUSE, MAX_POLL_PAUSE]: readonly [Millis, Millis] = [250, 4000];
+
+/** What a membership needs from its session. */
+export interface Member {
+  readonly store: Store;
+  readonly filter: Filter;
+  readonly memory: ShareMemory;
+  readonly deliveries: Deliveries;
+  readonly link: Link;
+  /** False while the client is about to close. */
+  isReading(): boolean;
+  sessionLifetime(): Millis;
+  storeFailed(error: unknown): void;
+}
+
+interface Consumer {
+  readonly name: string;
+  readonly subjects: readonly string[];
+}
+
+/**
+ * The consumer for a member's present rules. Members with other deny rules read another one. If the link
+ * to the store denies a part of the filter, this server's members have a consumer of their own.
+ */
+export function consumerFor({
+  store,
+  filter,
+  link,
+}: Pick<Member, "store" | "filter" | "link">): Consumer {
+  const patterns = filter.subs.filter(({ closed }) => !closed).map(({ subject }) => subject);
+  const denied = patterns.flatMap((pattern) =>
+    (link.permissions?.subscribe.rules.deny ?? []).filter((rule) =>
+      collide(utf8ToLatin1(rule.trim().split(/\s/)[0] ?? ""), pattern),
+    ),
+  );
+  const subjects = patterns.map((pattern) => MESSAGES.prefix + latin1ToUtf8(pattern));
+  const parts = [filter.queue, ...subjects, ...denied.toSorted().map((rule) => `!${rule}`)];
+  if (patterns.some((one) => store.rules.deniesPartOf(one))) parts.push(`@${store.rules.origin}`);
+  return { name: `share_${accountHash(parts.join(" "))}`, subjects };
+}
+
+interface ReaderEvents {
+  /** The member may not receive a message that other members of the consumer may. */
+  outdated(): void;
+  /** The consumer has nothing more for the member. */
+  finished(): void;
+}
+
+export class ShareReader implements GroupReader {
+  readonly name: string;
+  readonly #member: Member;
+  readonly #events: ReaderEvents;
+  /** The consumer's filter, if it is the one for the member's present rules. */
+  readonly #subjects: readonly string[];
+  /** The acknowledgement subjects of the open deliveries, by sequence. */
+  readonly #open = new Map<number, string>();
+  #openBytes = 0;
+  #joined: { readonly sub: Subscription; readonly group: ShareGroup } | null = null;
+  #state: "current" | "retired" | "finishing" | "finished" | "stopped" = "current";
+  /** Later messages come from the member's next consumer. */
+  #lastSeq = Infinity;
+
+  constructor(member: Member, name: string, events: ReaderEvents) {
+    this.#member = member;
+    this.name = name;
+    this.#events = events;
+    this.#subjects = consumerFor(member).subjects;
+  }
+
+  get isCurrent(): boolean {
+    return this.#state === "current" && consumerFor(this.#member).name === this.name;
+  }
+
+  get isFinishing(): boolean {
+    return this.#state === "finishing";
+  }
+
+  /** Returns the consumer's info, or a tolerated error. */
+  *join(): Procedure<Answer> {
+    const [member, { name }] = [this.#member, this];
+    if (!this.#mayRead) return {};
+    const { store } = member;
+    const { host } = store.context;
+    const { ackWait, maxAckPending, consumerInactiveThreshold } = host.settings;
+    const lifetime = Math.min(member.sessionLifetime(), consumerInactiveThreshold || MAX_LIFETIME);
+    const config = {
+      durable_name: name,
+      deliver_subject: this.#deliverSubject,
+      deliver_group: QUEUE,
+      deliver_policy: "new",
+      filter_subjects: this.#subjects,
+      ack_policy: "explicit",
+      ack_wait: ackWait * NANOS_PER_MILLI,
+      max_ack_pending: maxAckPending,
+      inactive_threshold: Math.max(MIN_LIFETIME, lifetime) * NANOS_PER_MILLI,
+    };
+    const request = { stream_name: MESSAGES.name, config, action: lifetime > 0 ? "" : "create" };
+    // The members must be able to take the messages that fill a disk.
+    const action = `CONSUMER.CREATE.${MESSAGES.name}.${name}`;
+    const info = yield* store.call(action, request, CONSUMER_EXISTS, CONSUMER_NOT_SAVED);
+    this.#listen();
+    return info;
+  }
+
+  /** The member has another consumer. Call `finish` when that one exists. */
+  retire(): this {
+    this.#state = "retired";
+    return this;
+  }
+
+  /** Reads on until the messages up to `lastSeq` are delivered. */
+  *finish(lastSeq: number): Procedure {
+    if (this.#state !== "retired") return;
+    const { store } = this.#member;
+    [this.#state, this.#lastSeq] = ["finishing", lastSeq];
+    this.#listen();
+    for (let pause = MIN_POLL_PAUSE; this.isFinishing;) {
+      yield* store.context.port.sleep(pause);
+      pause = Math.min(MAX_POLL_PAUSE, 2 * pause);
+      try {
+        if (yield* this.#checkBacklog()) pause = MIN_POLL_PAUSE;
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        store.warn(error);
+      }
+    }
+  }
+
+  judge({ seq, subject, isDeniedByLink }: SharedMessage): Verdict {
+    const member = this.#member;
+    if (!member.isReading() || !this.#mayRead || seq > this.#lastSeq) return "notForMe";
+    if (isDeniedByLink || !member.deliveries.mayShare(member.filter, subject)) return "denied";
+    return member.deliveries.fits(member.filter) ? "wanted" : "tooLarge";
+  }
+
+  take({ m, seq, subject, ackSubject }: SharedMessage): void {
+    if (this.#open.has(seq)) return;
+    const { store, filter, memory, deliveries } = this.#member;
+    const size = deliveredSize(m, 1);
+    // Each group's consumer has copied the message, even if it is skipped here.
+    effort.steps += (size / BYTES_PER_STEP) | 0;
+    if (!memory.admits(size, this.name, seq, ackSubject)) return;
+    this.#open.set(seq, ackSubject);
+    this.#openBytes += size;
+    let isWanted = true;
+    const settled = (): void => {
+      if (receipt.open > 0 || !this.#open.delete(seq)) return;
+      this.#openBytes -= size;
+      memory.release(size);
+      answer(store, ackSubject, isWanted);
+      if (this.#state === "finished" && this.#open.size === 0) this.#events.finished();
+    };
+    const mayBeSent = (): boolean => (isWanted = deliveries.mayShare(filter, subject));
+    const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled }, mayBeSent };
+    deliveries.takeShared(filter, m, receipt);
+    receipt.open--;
+    settled();
+  }
+
+  move(): void {
+    if (this.#state === "current") this.#events.outdated();
+  }
+
+  leave(): void {
+    const { store, memory } = this.#member;
+    this.#stop();
+    for (const ackSubject of this.#open.values()) answer(store, ackSubject, false);
+    this.#open.clear();
+    memory.release(this.#openBytes);
+    this.#openBytes = 0;
+  }
+
+  /** A change of permissions closes the subscriptions that are no longer allowed. */
+  get #mayRead(): boolean {
+    const { filter } = this.#member;
+    const hasEnded = this.#state === "finished" || this.#state === "stopped";
+    return !hasEnded && filter.qos > 0 && filter.subs.some(({ closed }) => !closed);
+  }
+
+  get #deliverSubject(): Latin1 {
+    return `$MQTT.sub.${this.#member.store.identity}_${this.name}` as Latin1;
+  }
+
+  #listen(): void {
+    if (this.#joined !== null || !this.#mayRead || !this.#member.isReading()) return;
+    const [{ store }, subject] = [this.#member, this.#deliverSubject];
+    const group = ShareGroup.join(store, subject, this);
+    const receive = (source: Link | null, m: Message): number => this.#receive(group, source, m);
+    const sub = store.context.port.subscribe(store.account, subject, { receive }, QUEUE);
+    this.#joined = { group, sub };
+  }
+
+  #receive(group: ShareGroup, source: Link | null, m: Message): number {
+    const member = this.#member;
+    if (!this.#mayRead) member.store.context.port.defer(() => this.#stop());
+    if (!member.isReading() || !deliveryInfo.read(source, m, MESSAGES)) return 0;
+    group.receive(this, source, m, () => member.deliveries.loadShared(member.filter, m));
+    return 1;
+  }
+
+  /** The client can still acknowledge the open deliveries. */
+  #stop(state: "finished" | "stopped" = "stopped"): void {
+    const joined = this.#joined;
+    [this.#state, this.#joined] = [state, null];
+    if (joined === null) return;
+    this.#member.store.context.port.unsubscribe(joined.sub);
+    joined.group.leave(this);
+  }
+
+  /** Stops at the end of the backlog. Returns true if it had to widen the window for that backlog to go on. */
+  *#checkBacklog(): Procedure<boolean> {
+    if (this.#joined === null) this.#stop();
+    if (this.#joined === null) return false;
+    const [{ store, memory }, { group }] = [this.#member, this.#joined];
+    const name = `${MESSAGES.name}.${this.name}`;
+    const info = yield* store.call(`CONSUMER.INFO.${name}`, null, CONSUMER_NOT_FOUND);
+    const { num_pending: left = 0, num_ack_pending: open = 0, delivered, config } = info;
+    if (!this.isFinishing) return false;
+    if (left === 0 || (delivered?.stream_seq ?? 0) >= this.#lastSeq) {
+      if (memory.hasSkipped) return false;
+      this.#stop("finished");
+      if (this.#open.size === 0) this.#events.finished();
+      return false;
+    }
+    const window = config?.max_ack_pending ?? Infinity;
+    const needed = store.context.host.settings.maxAckPending + group.heldCount;
+    if (open < window || needed <= window) return false;
+    const widened = { ...wholeConfigOf(info), max_ack_pending: needed + group.heldCount };
+    const request = { stream_name: MESSAGES.name, config: widened, action: "update" };
+    yield* store.call(`CONSUMER.CREATE.${name}`, request, CONSUMER_NOT_SAVED);
+    return true;
+  }
+}
