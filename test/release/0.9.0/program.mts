@@ -23,7 +23,7 @@ some<Needed<import("frond/browser").LinkHealth> & string>() satisfies "connectio
 some<Needed<import("frond/browser").LinkMessage> & string>() satisfies "data" | "direction" | "headers" | "reply" | "subject";
 some<import("frond/browser").MessageErrorCode>() satisfies "BAD_ARGUMENT" | "BAD_SUBJECT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_ACCOUNT" | "NO_RESPONDERS" | "REFUSED" | "STOPPED" | "TIMEOUT";
 some<Needed<import("frond/browser").ProgramSpool> & string>() satisfies "account" | "bytes" | "damaged" | "discarded" | "error" | "inFlight" | "isFull" | "msgs" | "oldestAge" | "path" | "peek" | "peer" | "purge" | "refusal" | "refused" | "remoteId" | "replaced" | "resent";
-some<Needed<import("frond/browser").ProgramSubscription> & string>() satisfies "__@dispose@10099" | "queue" | "subject" | "unsubscribe";
+some<Needed<import("frond/browser").ProgramSubscription> & string>() satisfies "queue" | "subject" | "unsubscribe";
 some<Needed<import("frond/browser").PublishOptions> & string>() satisfies never;
 some<Needed<import("frond/browser").RemoteLink> & string>() satisfies "compression" | "id" | "in" | "interest" | "isSpoke" | "out" | "remoteAccount" | "remoteServer" | "tls";
 some<Needed<import("frond/browser").RemoteSnapshot> & string>() satisfies "account" | "attempts" | "credentials" | "flaps" | "id" | "lastError" | "lastErrorAt" | "link" | "nextRetry" | "required" | "rtt" | "since" | "spool" | "state" | "url" | "urls";
@@ -152,7 +152,7 @@ some<Needed<import("frond").MsgTraceInput> & string>() satisfies never;
 some<Needed<import("frond").OptionsInput> & string>() satisfies never;
 some<Needed<import("frond").PermissionsInput> & string>() satisfies never;
 some<Needed<import("frond").ProgramSpool> & string>() satisfies "account" | "bytes" | "damaged" | "discarded" | "error" | "inFlight" | "isFull" | "msgs" | "oldestAge" | "path" | "peek" | "peer" | "purge" | "refusal" | "refused" | "remoteId" | "replaced" | "resent";
-some<Needed<import("frond").ProgramSubscription> & string>() satisfies "__@dispose@10099" | "queue" | "subject" | "unsubscribe";
+some<Needed<import("frond").ProgramSubscription> & string>() satisfies "queue" | "subject" | "unsubscribe";
 some<Needed<import("frond").ProxiesInput> & string>() satisfies never;
 some<Needed<import("frond").ProxyInput> & string>() satisfies never;
 some<Needed<import("frond").PublishOptions> & string>() satisfies never;

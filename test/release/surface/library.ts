@@ -104,7 +104,9 @@ export function typeStatements(): string[] {
     if (type.isUnion() && type.types.every((part) => part.isStringLiteral()))
       return `some<${named}>() satisfies ${union(type.types.map(({ value }) => value))};`;
     if (!type.isClassOrInterface() || type.typeParameters !== undefined) return [];
-    const needed = type.getProperties().filter(({ flags }) => !(flags & ts.SymbolFlags.Optional));
+    const needed = type
+      .getProperties()
+      .filter((one) => !(one.flags & ts.SymbolFlags.Optional) && !one.name.startsWith("__@"));
     return `some<Needed<${named}> & string>() satisfies ${union(needed.map((one) => one.name))};`;
   });
 }
