@@ -12,6 +12,10 @@ export const NO_LINK = `echo '127.0.0.1 hub.example.com' >usr/lib/frond/hosts
 export const BROKEN_UPDATER =
   "sed -i '2i exit 1' usr/lib/frond/updater/main.sh; touch usr/lib/frond/broken";
 
+/** The updater loads, but its listener ends at once. */
+export const BROKEN_LISTENER =
+  "sed -i 's/exec_client reply/exec_client replay/' usr/lib/frond/updater/listener.sh";
+
 /** Version 99, whose files this command has changed. */
 export async function changed(owner: Owner, command: string): Promise<string> {
   const dir = directory();

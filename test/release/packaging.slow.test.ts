@@ -1,6 +1,7 @@
 /** The scripts that choose the packaged Node and write the apt repository, with tiny packages. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -8,7 +9,9 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { filesIn, ROOT } from "./releases.ts";
 import { Owner } from "./signing.ts";
 
-const missing = ["gpg", "apt-ftparchive"].find((name) => spawnSync(name, ["--version"]).error);
+const missing = ["gpg", "apt-ftparchive", "zstd"].find(
+  (name) => spawnSync(name, ["--version"]).error,
+);
 
 /** Installs a "Node" that contains its version. */
 const NPM = `#!/bin/sh
@@ -40,14 +43,17 @@ test(
   },
 );
 
-function tinyPackage(version: string, arch: string, text = "test"): string {
+function tinyPackage(version: string, arch: string, text = "test", data = Buffer.alloc(0)): string {
   const cwd = directory();
   mkdirSync(join(cwd, "root/DEBIAN"), { recursive: true });
   writeFileSync(
     join(cwd, "root/DEBIAN/control"),
     `Package: frond\nVersion: ${version}\nArchitecture: ${arch}\nMaintainer: test\nDescription: ${text}\n`,
   );
-  execFileSync("dpkg-deb", ["-Zgzip", "--build", "root", "any.deb"], { cwd });
+  writeFileSync(join(cwd, "root/data"), data);
+  execFileSync("dpkg-deb", [data.length > 0 ? "-Znone" : "-Zgzip", "--build", "root", "any.deb"], {
+    cwd,
+  });
   return join(cwd, "any.deb");
 }
 
@@ -126,5 +132,44 @@ test(
       const out = await publish(`--key Other ${tinyPackage("1", "amd64", "rebuilt")}`);
       match(out, /key expires on.*had another key.*replaces another build/s);
     });
+  },
+);
+
+test(
+  "the newest package gets patches from the five before it",
+  { skip: missing !== undefined && `${missing} is missing` },
+  async (t) => {
+    const [owner, folder, data] = [new Owner(), directory(), randomBytes(100_000)];
+    t.after(() => owner.close());
+    await owner.run("gpg --quick-generate-key Acme ed25519 sign never");
+    const publish = (versions: string[], content = data, prefix = "") => {
+      const files = versions.map((version) => tinyPackage(version, "amd64", "test", content));
+      return owner.run(
+        `${prefix} node scripts/apt-repository.mjs --key Acme --url http://localhost/apt --out ${folder} ${files.join(" ")}`,
+      );
+    };
+    const patches = () =>
+      filesIn(join(folder, "patches")).map((name) => name.replaceAll(/frond_|_amd64.zst/g, ""));
+    await publish(["1", "2"]);
+    deepEqual(patches(), ["1_to_2"]);
+    writeFileSync(join(folder, "patches/notes"), "");
+    await publish(["7", "8", "9", "10", "10~rc1"]);
+    deepEqual(patches().toSorted(), [
+      "10~rc1_to_10",
+      "2_to_10",
+      "7_to_10",
+      "8_to_10",
+      "9_to_10",
+      "notes",
+    ]);
+    await publish(["11"], randomBytes(100_000));
+    deepEqual(patches(), ["notes"]);
+    const bin = directory();
+    writeFileSync(join(bin, "zstd"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+    match(
+      await publish(["12"], data, `PATH=${bin}:$PATH`),
+      /Signed with.*warning: .*zstd made no patch/s,
+    );
+    deepEqual(patches(), ["notes"]);
   },
 );

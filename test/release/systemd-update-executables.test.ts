@@ -31,6 +31,7 @@ import {
 } from "./debian-fleet.ts";
 import { cannotBoot, type DebianMachine } from "./debian-machine.ts";
 import {
+  BROKEN_LISTENER,
   BROKEN_UPDATER,
   changed,
   hasSameNode,
@@ -334,6 +335,11 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     await assertFails(/frond 99 has a broken updater: reinstalling/, true);
   });
 
+  test("a version that links but cannot answer requests is rolled back", async (t) => {
+    await publishFor(t, changed(owner, BROKEN_LISTENER));
+    await assertFails(/frond 99 does not answer maintenance requests: reinstalling/);
+  });
+
   test("under a policy-rc.d, a version that cannot link is rolled back, and a good one runs", async (t) => {
     const policy = join(device.root, "usr/sbin/policy-rc.d");
     writeFileSync(policy, "#!/bin/sh\nexit 101\n", { mode: 0o755 });
@@ -365,7 +371,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
       equal(code, 0, out);
       installed = version;
       await assertInstalled();
-      t.diagnostic(`killed ${Math.round(delay)} ms after ${file}: ${out}`);
+      t.diagnostic(`killed ${Math.round(delay)} ms after ${file}: ${out.split("\n").at(-1)}`);
     });
   }
 

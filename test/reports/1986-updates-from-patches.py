@@ -90,6 +90,15 @@ def a_changed_or_missing_file_gives_the_whole_package(device):
         gets_whole_package(device, version, reason)
 
 
+def a_repeated_request_is_not_refused_for_its_own_files(device):
+    publisher = Publisher(device)
+    publisher.publish(publisher.build(2))
+    write("/run/bin/sync", '#!/bin/sh\n[ "$1" != partial.deb ] || { rm /run/bin/sync; kill -9 0; }\n', 0o755)
+    true(device.request("update-frond")[0] != 0)
+    write("/run/bin/df", "#!/bin/sh\n[ -e /var/lib/frond-update ] && echo -9999 || echo 1\n", 0o755)
+    eq(device.request("update-frond"), updated(1, 2, f"an earlier attempt {WHOLE}"))
+
+
 def the_base_gives_way_on_a_nearly_full_disk(device):
     publisher = after_one_update(device)
     publisher.publish(publisher.build(3))
@@ -102,5 +111,6 @@ main(
     a_cut_patch_continues,
     a_signed_patch_with_a_wrong_result_is_not_installed,
     a_changed_or_missing_file_gives_the_whole_package,
+    a_repeated_request_is_not_refused_for_its_own_files,
     the_base_gives_way_on_a_nearly_full_disk,
 )

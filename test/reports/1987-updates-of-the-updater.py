@@ -101,6 +101,14 @@ def the_script_of_0_9_0_is_replaced_and_still_rolls_back(device):
     is_undone(device, "has a broken updater", 3)
 
 
+def a_listener_that_the_old_script_has_started_uses_the_new_updater(device):
+    becomes_old_device(device)
+    offer(device, 2, {"run/bin/frond": FROND + 'echo "$*" >/run/arguments\n'})
+    cut_after_installation(device)
+    eq(device.state("frond"), "2 installed")
+    true(open("/run/arguments").read().endswith(f" sh {SCRIPT}\n"))
+
+
 def an_edited_script_stays(device):
     old = becomes_old_device(device, "# edited\n")
     offer(device, 2, {})
@@ -129,6 +137,7 @@ main(
     a_program_that_links_but_cannot_answer_is_undone,
     a_broken_updater_from_another_installer_is_not_used,
     the_script_of_0_9_0_is_replaced_and_still_rolls_back,
+    a_listener_that_the_old_script_has_started_uses_the_new_updater,
     an_edited_script_stays,
     the_owners_jobs_run_and_survive_an_update,
 )

@@ -18,7 +18,7 @@ passes() {
 
 save_updater() {
   [ "$(realpath "$here")" != "$(realpath -m $fallback)" ] || return 0
-  rm -rf $fallback.new && cp -R "$here" $fallback.new && sync $fallback.new/* $fallback.new || return
+  rm -rf $fallback.new && cp -RL "$here" $fallback.new && sync $fallback.new/* $fallback.new || return
   # Each step is a rename, so that a power cut never leaves half an updater.
   rm -rf $fallback.old
   [ ! -e $fallback ] || mv $fallback $fallback.old || return

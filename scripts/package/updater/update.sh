@@ -63,11 +63,17 @@ update_fits() {
   has_room /usr/bin 3 "$1" && has_room "${saved%/*}" 2 "$1"
 }
 
-# Deletes the base of the patches if only that keeps the update from fitting.
+kibibytes_in() {
+  du -skc "$1" 2>/dev/null | tail -n 1 | cut -f 1
+}
+
+# An earlier attempt's files do not count against the update. The base of the patches is deleted if only it is in the way.
 make_room() {
-  update_fits 0 >/dev/null && return
-  if [ -f "$base" ] && update_fits $(($(wc -c <"$base") / 1024)) >/dev/null; then rm "$base"; fi
-  update_fits 0
+  [ -e "$saved/frond.deb" ] || rm -rf "$saved"
+  fetched=$(kibibytes_in "$next")
+  update_fits "$fetched" >/dev/null && return
+  if update_fits $((fetched + $(kibibytes_in "$base"))) >/dev/null; then rm -f "$base"; fi
+  update_fits "$fetched"
 }
 
 # Installs the newest version in Frond's source, if that is newer than $old.
