@@ -7,7 +7,7 @@ import { filesIn, pack } from "./releases.ts";
 const SEGMENT = 4096;
 export const [LIMIT, STORED] = [1500, 800];
 /** This disk has room for the records at the stream's limit, but not for their index too. */
-export const SMALL_DISK = 84 * LIMIT;
+const SMALL_DISK = 84 * LIMIT;
 
 function harnessWith(capacity: number): Harness {
   const h = new Harness({ segmentBytes: SEGMENT, indexMemory: 0 });
