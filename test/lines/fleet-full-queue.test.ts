@@ -128,6 +128,30 @@ for (const [name, hub, limit, fault] of [
     equal(results + (discarded["result"] ?? 0), COUNT);
   });
 
+test("a cluster that has stored a result without answering gets no second copy", async (t) => {
+  const site = await backlog(t, CLUSTER);
+  await site.editStream("FLEET_RESULTS", { no_ack: true });
+  answerAll(site);
+  await run(MINUTE);
+  await site.editStream("FLEET_RESULTS", { no_ack: false });
+  await expectAllResults(site, MINUTE);
+});
+
+test("a result that a cluster has refused is repeated under another ID", async (t) => {
+  const site = await FleetSite.online(t);
+  Object.assign(site.device.remotes.all[0]?.link?.leaf ?? {}, { remoteCluster: CLUSTER });
+  await site.editStream("FLEET_RESULTS", { max_bytes: 1 });
+  const ids: string[] = [];
+  site.office.subscribe("fleet.result.pump.*", (m) =>
+    ids.push(String(m.headers.get("Nats-Msg-Id"))),
+  );
+  answerAll(site);
+  site.send("valve", "0", { "Frond-Request": "r0" });
+  await run(30 * SECOND);
+  ok(ids.length > 2);
+  deepEqual(ids, [...new Set(ids)]);
+});
+
 /** Puts the consumer into the state that it had when the device postponed the command `seq`. */
 async function returnTo(t: TestContext, site: FleetSite, seq: number): Promise<void> {
   await site.api(`CONSUMER.DELETE.${CONSUMER}`);

@@ -1,11 +1,15 @@
 /** Sends the queue's results over one link, and removes each when the hub's stream has acknowledged it. */
 import {
+  appendHeader,
   type IntakePort,
   json,
   type Latin1,
   latin1ToUtf8,
   type Link,
   type Millis,
+  nuidOf,
+  sha256,
+  utf8Bytes,
 } from "../../core/index.ts";
 import { inboxPrefix, RESULTS_STREAM, resultSubject } from "../contract/names.ts";
 import type { DeviceProblem } from "../contract/status.ts";
@@ -30,21 +34,26 @@ const LASTING_FAILURES = 3;
 const EVICTION_DELAY: Millis = 10_000;
 /** While results hold up commands in an outage, the pause between tries grows no further. */
 const BLOCKING_PAUSE: Millis = 30_000;
-/** JetStream's errors that tell of an outage: no leader, not the leader, stream offline, too many requests. */
-const OUTAGE_ERRORS: ReadonlySet<number> = new Set([UNAVAILABLE, 10_009, 10_118, 10_167]);
+/** JetStream's errors that tell of an outage: no leader, not the leader, stream offline, a copy still awaits its quorum, too many requests. */
+const OUTAGE_ERRORS: ReadonlySet<number> = new Set([UNAVAILABLE, 10_009, 10_118, 10_158, 10_167]);
 /** JetStream's error for a message above the stream's `max_msg_size`. */
 const TOO_LARGE = 10_054;
 /** A stream that refuses a larger result may have room for smaller ones, which then pass this many. */
 const [LARGE_BYTES, MAX_PASSED] = [1024, 256];
 /** The hub adds headers when the office reads a result, which may be through a leaf link too. */
 const READER_BYTES = 1024;
+const ID_LENGTH = 12;
 
 export const STREAM_ACK = json.struct("ack", {
   seq: json.int,
+  duplicate: json.bool,
   error: json.struct("error", { err_code: json.int, description: json.string }),
 });
 
 type AckError = NonNullable<json.ValueOf<typeof STREAM_ACK>["error"]>;
+
+const isRefusal = (error: AckError | undefined): boolean =>
+  error !== undefined && !OUTAGE_ERRORS.has(error.err_code ?? 0);
 
 export interface ResultRoute {
   readonly port: IntakePort;
@@ -87,6 +96,8 @@ export class ResultSender {
   #stream: "unannounced" | "announced" | "hidden" = "unannounced";
   #problemSince: Millis = Infinity;
   #maxSize = Infinity;
+  /** A stream may remember the ID of a message that it has refused, so each refusal changes all IDs. */
+  #refusals = 0;
   #consumer: ConsumerHealth = "unknown";
   #checkedAt: Millis = Infinity;
 
@@ -158,7 +169,7 @@ export class ResultSender {
     for (const flight of this.#flights.values()) {
       if (now < flight.deadline) continue;
       if ((link.paced?.confirmed(false) ?? 0) >= flight.position)
-        return this.#fail(flight, null, now);
+        return this.#fail(flight, undefined, now);
       // On a slow line the result may still be on its way. A PONG shows that the hub has read it.
       port.confirmMessages(link, true);
       flight.deadline = now + (link.paced?.line.answerTime ?? 0);
@@ -168,12 +179,14 @@ export class ResultSender {
   /** `token` is the end of the reply subject. */
   answered(
     token: string,
-    { seq: storedAt = 0, error }: json.ValueOf<typeof STREAM_ACK>,
+    { seq: storedAt = 0, duplicate, error }: json.ValueOf<typeof STREAM_ACK>,
     now: Millis,
   ): void {
     const seq = Number.parseInt(token, 36);
     const [flight, result] = [this.#flights.get(seq), this.#queue.results.get(seq)];
     if (error === undefined && storedAt === 0) return;
+    if (duplicate === true && token !== this.#tokenOf(seq)) return;
+    if (isRefusal(error)) this.#refusals++;
     this.#lookForStream();
     if (this.#stream === "unannounced") this.#stream = "hidden";
     this.#flights.delete(seq);
@@ -211,10 +224,19 @@ export class ResultSender {
     this.#stream = isAnnounced ? "announced" : "unannounced";
   }
 
+  #tokenOf(seq: number): string {
+    return seq.toString(36) + (this.#refusals === 0 ? "" : `-${this.#refusals}`);
+  }
+
   #send(result: Entry, now: Millis): void {
     const { port, link, sizes } = this.#route;
-    const stored = link.state === "active" ? this.#queue.read(result) : null;
-    if (stored === null || link.paced === null) return;
+    const read = link.state === "active" ? this.#queue.read(result) : null;
+    if (read === null || link.paced === null) return;
+    const reply = `${this.#route.inbox()}${this.#tokenOf(result.seq)}`;
+    // A leader without a quorum does not answer, and may yet store the result. No other device can guess the ID.
+    const id = isCluster(link) ? nuidOf(sha256(utf8Bytes(reply))).slice(0, ID_LENGTH) : "";
+    const stored =
+      id === "" ? read : { ...read, header: appendHeader(read.header, "Nats-Msg-Id", id) };
     const [whole, announced] = [
       stored.header.length + stored.payload.length,
       link.leaf?.peerMaxPayload || Infinity,
@@ -225,7 +247,6 @@ export class ResultSender {
       sizes.forResult(Math.min(this.#maxSize, fitting)),
     );
     sizes.sent(header.length + payload.length);
-    const reply = `${this.#route.inbox()}${result.seq.toString(36)}`;
     port.sendToPeer(link, { subject: result.subject, reply, header: headerBytes(header), payload });
     this.#flights.set(result.seq, {
       size: header.length + payload.length,
@@ -235,9 +256,9 @@ export class ResultSender {
     });
   }
 
-  #fail({ size, hasAnswer }: Flight, error: AckError | null, now: Millis): void {
+  #fail({ size, hasAnswer }: Flight, error: AckError | undefined, now: Millis): void {
     const refusal = error?.description ?? "";
-    const isRefused = error !== null && !OUTAGE_ERRORS.has(error.err_code ?? 0);
+    const isRefused = isRefusal(error);
     const isExcused = !isRefused && this.#mayBeOutage;
     const count = (this.#failed?.count ?? 0) + 1;
     const longest = Math.max(MAX_PAUSE, size * PAUSE_PER_BYTE);
