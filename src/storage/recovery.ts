@@ -45,7 +45,9 @@ export function recover(
       continue;
     }
     const segment = state.newSegment(name);
-    segment.size = Math.max(0, state.disk.size(segment.path));
+    segment.size = state.disk.size(segment.path);
+    if (segment.size < 0)
+      throw new StorageError("io", `${state.disk.describe(segment.path)} is not a file`);
     segment.last = state.lastSeq;
     // Equal segments need equal tables, and growing one leaves garbage behind.
     segment.resize(state.index.segments.at(-1)?.count ?? 0);
