@@ -1,5 +1,6 @@
 /** The stored streams of an account, or consumers of a stream, that cannot be served. Their files stay until they are deleted. */
-import { folderName } from "../../storage/index.ts";
+import { folderName, StorageError } from "../../storage/index.ts";
+import { apiError } from "../base/errors.ts";
 
 export interface OfflineAsset {
   readonly reason: string;
@@ -16,7 +17,12 @@ export class OfflineAssets extends Map<string, OfflineAsset> {
 
   /** Deletes the files. False if no such asset is offline. */
   destroy(name: string): boolean {
-    this.find(name)?.destroy();
+    try {
+      this.find(name)?.destroy();
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      throw apiError("streamGeneral", `its files cannot be deleted: ${error.message}`);
+    }
     return this.delete(this.#keyOf(name));
   }
 

@@ -249,6 +249,30 @@ for (const path of [FOLDER, `${FOLDER}/consumers`, ACCOUNT, "frond.store/streams
     deepEqual([create(h).error.err_code, h.disk.size(path)], [OFFLINE, 1]);
   });
 
+test("a folder in the place of a segment is not taken for an empty segment", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "frond-segment-"));
+  mkdirSync(join(root, FOLDER, "0000000001-00000000.log"), { recursive: true });
+  const disk = await openNodeDisk(root);
+  t.after(() => [disk.close(), rmSync(root, { recursive: true })]);
+  const [found] = new StreamCatalog({ host: new VirtualHost(), disk }).recover("A");
+  match(found?.store === null ? found.reason : "", /\.log is not a file/);
+});
+
+for (const [kind, path, subject] of [
+  ["stream", FOLDER, "STREAM.DELETE.S"],
+  ["consumer", `${FOLDER}/consumers/${folderName("C")}`, "CONSUMER.DELETE.S.C"],
+] as const)
+  test(`the deletion of a ${kind} whose folder has lost its inode fails with the cause`, (t) => {
+    const h = filled();
+    loseInode(t, h, (one) => one === path);
+    h.restart();
+    const { error } = h.api(subject);
+    match(error.description, /cannot be deleted: structure needs cleaning/);
+    t.mock.restoreAll();
+    h.restart();
+    equal(h.api("CONSUMER.INFO.S.C").num_pending, COUNT);
+  });
+
 test("a link to a volume that is not mounted is not deleted", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "frond-link-"));
   mkdirSync(join(root, ACCOUNT), { recursive: true });
