@@ -75,7 +75,9 @@ export class Mark {
     const view = viewOf(bytes);
     this.#size = bytes.length;
     if (bytes.length < SEQ_BYTES || view.getInt32(8, true) !== xxh32(view, 0, 8, 0)) return;
-    this.seq = view.getFloat64(0, true);
+    const seq = view.getFloat64(0, true);
+    if (!Number.isSafeInteger(seq) || seq < 0) return;
+    this.seq = seq;
     if (bytes.length < HEADER_BYTES || bytes[40] !== VERSION) return;
     if (view.getInt32(28, true) === xxh32(view, 0, 28, 0)) {
       this.extent = [view.getFloat64(12, true), view.getUint32(20, true), view.getUint32(24, true)];

@@ -137,13 +137,20 @@ export class IndexedLog implements LogOwner, TableOwner {
     return this.subjects.save(out.written());
   }
 
-  restoreState(blocks: readonly Uint8Array[], lastSeq: number, isVersion2: boolean): SavedState {
+  restoreState(
+    blocks: readonly Uint8Array[],
+    { count, lastSeq }: Parameters<TableOwner["restoreState"]>[1],
+    isVersion2: boolean,
+  ): SavedState {
     const inputs = blocks.map((block) => new ByteReader(block));
     const first = inputs[0] as ByteReader;
     this.lastNanos = first.varint();
     this.lastTime = viewOf(first.take(8)).getFloat64(0, true);
     this.#lastKnown = lastSeq;
-    return this.subjects.restore(inputs, isVersion2);
+    const saved = this.subjects.restore(inputs, isVersion2);
+    const counted = this.subjects.counts.reduce((sum, one) => sum + one, 0);
+    if (counted === count) return saved;
+    throw new Error(`the checkpoint has ${count} messages, but its subjects have ${counted}`);
   }
 
   subtract(seq: number, rows: LogIndex): void {

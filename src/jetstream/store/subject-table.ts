@@ -207,8 +207,12 @@ export class SubjectTable {
     const length = saved.varint() << (isVersion2 ? 1 : 0);
     const start = saved.at;
     saved.at += length >> 1;
+    if (saved.remaining < 0) throw new Error("a subject's name exceeds its block");
     if ((length & ERASED) === 0) this.#insert(id, saved.bytes, start, saved.at);
-    else this.erasedIds.push(id);
+    // The start removes the messages of an erased name.
+    else if (saved.bytes.subarray(start, saved.at).every((byte) => byte === 0))
+      this.erasedIds.push(id);
+    else throw new Error("an erased subject has a name");
     this.size++;
   }
 

@@ -159,6 +159,9 @@ export function readCheckpoint(state: LogState): Checkpoint | null {
   for (const input = new ByteReader(list); input.remaining > 0;) {
     const segment = state.newSegment(segmentName(input.varint(), input.varint()));
     for (const field of FIELDS) segment[field] = input.varint();
+    const { base, count, last, live, firstLive } = segment;
+    if (live > count - firstLive || (count > 0 && (base < 1 || base + count - 1 > last)))
+      return null;
     segment.written = segment.size;
     segment.lowestRemoved = input.varint() || Infinity;
     const [flags, token, shift] = [input.varint(), input.varint(), input.varint()];

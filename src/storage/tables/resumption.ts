@@ -34,7 +34,7 @@ export function findResumption(
   let savedWork = 0;
   for (const saved of checkpoint.segments) {
     const { segment } = saved;
-    const file = new TableFile(state, tables.cache, segment, saved);
+    const file = TableFile.saved(state, tables.cache, segment, saved);
     const isUnchanged = segment !== open && disk.size(segment.path) === segment.size;
     if (Math.max(0, disk.size(file.path)) !== file.size) return null;
     if (segment !== open) savedWork += isUnchanged ? segment.size : -file.size;

@@ -238,7 +238,8 @@ export class SavedIndex implements IndexKeeper {
     const resumption = hasFile ? findResumption(state, this.#tables, names) : null;
     if (resumption !== null) {
       const { ownerState, ownerPositions: positions, lastSeq, segments } = resumption.checkpoint;
-      const saved = this.#owner.restoreState(ownerState, lastSeq, positions === null);
+      const count = segments.reduce((sum, { segment }) => sum + segment.live, 0);
+      const saved = this.#owner.restoreState(ownerState, { count, lastSeq }, positions === null);
       this.#ownerBlocks = positions && { saved, positions };
       this.#setSaved(resumption.liveRows);
       this.#savedSeq = lastSeq;

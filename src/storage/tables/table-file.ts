@@ -6,7 +6,7 @@ import { NO_BYTES, viewOf } from "../bytes.ts";
 import { xxh32 } from "../checksum.ts";
 import { type Completion, onDiskFailure, onHintFailure, type StorageError } from "../disk.ts";
 import type { LogState } from "../log-state.ts";
-import type { Segment } from "../segment.ts";
+import { LENGTH, OFFSET, type Segment } from "../segment.ts";
 import type { TableCache } from "./table-cache.ts";
 
 const VERSION = 1;
@@ -48,6 +48,8 @@ export class TableFile implements TableShape {
   readonly #cache: TableCache;
   readonly #rows: number;
   readonly #stride: number;
+  /** The segment as the checkpoint describes it. Null if this run has made the table. */
+  #described: Segment | null = null;
   /** The whole content, until it is written. */
   #image: Uint8Array | null = null;
   /** Replaced pages, until they are written. */
@@ -71,6 +73,13 @@ export class TableFile implements TableShape {
     const overhead = PAGE_HEADER_BYTES + (state.codec.cipher?.seal("", NO_BYTES).length ?? 0);
     this.pageBytes = overhead + (this.#rowBytes << shape.shift);
     this.size = this.pages * overhead + segment.count * this.#rowBytes;
+  }
+
+  /** A file of an earlier run. Its pages are checked against the checkpoint's segment. */
+  static saved(state: LogState, cache: TableCache, segment: Segment, shape: TableShape): TableFile {
+    const file = new TableFile(state, cache, segment, shape);
+    file.#described = segment;
+    return file;
   }
 
   get isWritten(): boolean {
@@ -118,7 +127,8 @@ export class TableFile implements TableShape {
     const rows = this.#rowsOf(page);
     const seqs = this.isSparse ? new Float64Array(buffer, PAGE_HEADER_BYTES, rows) : null;
     const start = PAGE_HEADER_BYTES + (seqs?.byteLength ?? 0);
-    return { cells: new Int32Array(buffer, start, rows * this.#stride), seqs };
+    const result = { cells: new Int32Array(buffer, start, rows * this.#stride), seqs };
+    return this.#isPossible(page, result) ? result : null;
   }
 
   /** Copies the intact pages into the rows of the whole segment. Returns whether all are intact. */
@@ -195,6 +205,23 @@ export class TableFile implements TableShape {
 
   #slotIn(image: Uint8Array, page: number): Uint8Array {
     return image.subarray(page * this.pageBytes, (page + 1) * this.pageBytes);
+  }
+
+  /** A live row that points outside its segment would make a read remove an intact record as damaged. */
+  #isPossible(page: number, { cells, seqs }: PageRows): boolean {
+    const segment = this.#described;
+    // The removed rows are known only once the table is attached.
+    if (segment === null || segment.paged === null) return true;
+    const { size, base, last, liveBytes } = segment;
+    for (let row = 0, at = 0; at < cells.length; row++, at += this.#stride) {
+      const offset = cells[at + OFFSET] as number;
+      const length = cells[at + LENGTH] as number;
+      const seq = seqs === null ? base : (seqs[row] as number);
+      const fits = offset > 0 && offset <= size && length >= 0 && length <= liveBytes;
+      if (!(fits && seq >= base && seq <= last) && segment.isLive((page << this.shift) + row))
+        return false;
+    }
+    return true;
   }
 
   #checksum(page: number, view: DataView, length: number): number {

@@ -11,6 +11,12 @@ export interface SavedState {
   erasures(names: Iterable<string>): Map<number, (block: Uint8Array) => void>;
 }
 
+/** The live records of a checkpoint. */
+interface SavedRecords {
+  readonly count: number;
+  readonly lastSeq: number;
+}
+
 export interface TableOwner {
   /** About how many bytes `saveState` produces. */
   readonly stateBytes: number;
@@ -18,8 +24,12 @@ export interface TableOwner {
   readonly hotRows: number;
   /** Captures the state at once. The blocks are encoded later, and none is empty. */
   saveState(): { blocks: Iterable<Uint8Array>; saved: SavedState };
-  /** Called before recovery if there is a checkpoint. The state covers the records up to `lastSeq`. */
-  restoreState(blocks: readonly Uint8Array[], lastSeq: number, isVersion2: boolean): SavedState;
+  /** Called before recovery if there is a checkpoint. It throws unless the state fits the checkpoint's records. */
+  restoreState(
+    blocks: readonly Uint8Array[],
+    records: SavedRecords,
+    isVersion2: boolean,
+  ): SavedState;
   /** Recovery: a record of the restored state is gone. The cursor of `saved` is at its row. */
   subtract(seq: number, saved: LogIndex): void;
   /** Recovery: the record at the log's cursor is not in the restored state. */
