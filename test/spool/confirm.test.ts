@@ -356,20 +356,6 @@ test("another site's offline stream holds up nothing but its own subjects", () =
   );
 });
 
-test("a subscriber does not confirm messages while all streams of the account are offline", () => {
-  const [h, hub] = site(5);
-  hub.setLeader(false);
-  hub.api = "offline";
-  hub.subscribe("t.>");
-  hub.connect();
-  hub.run(900_000, 100);
-  equal(h.spool.state.msgs, 5);
-  hub.api = "lists";
-  hub.setLeader(true);
-  hub.run(600_000, 100);
-  deepEqual([hub.stored.length, h.spool.state.msgs], [5, 0]);
-});
-
 test("undecided messages block no others while JetStream has no leader", () => {
   const [h, hub] = site(20_000);
   hub.setLeader(false);

@@ -35,7 +35,7 @@ export class SimulatedHub {
   streamSubject = "t.>";
   hasLeader = true;
   /** `hidden`: the stream is in another account. `silent`: this account has no JetStream. */
-  api: "lists" | "hidden" | "silent" | "offline" = "lists";
+  api: "lists" | "hidden" | "silent" = "lists";
   hasJetStream = true;
   hasInbox = true;
   isClustered = true;
@@ -154,7 +154,6 @@ export class SimulatedHub {
     if (subject.endsWith("CONNZ"))
       return { data: { server_id: "hub", connections: [{ pending_bytes: this.pending }] } };
     if (this.api === "silent" || subject.endsWith("OFFLINE")) return null;
-    if (this.api === "offline") return { type, error: { err_code: 10194 } };
     if (!this.hasLeader) return { type, error: { err_code: 10008 } };
     const own = this.api === "lists" ? this.streamSubject : "";
     if (!subject.endsWith("NAMES")) {

@@ -204,6 +204,8 @@ function matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
 
 function* names(call: ApiCall): Task<JsonObject> {
   const { offset, subject } = call.decodeOptional(LIST_REQUEST);
+  // After any other error, a spool assumes that no stream stores the subject.
+  if (subject !== "" && call.account().unlisted !== null) throw apiError("clusterNotAvail");
   const all = (yield* matchingStreams(call, subject)).map((stream) => stream.name);
   // A spool that found no stream would let a subscriber confirm the messages of an offline one.
   const isUnserved = all.length === 0;

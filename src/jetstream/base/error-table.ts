@@ -7,6 +7,7 @@ export const API_ERRORS = {
   clusterRequired: [10010, 503, "JetStream clustering support required"],
   consumerCreate: [10012, 500, "{}"],
   consumerNameExist: [10013, 400, "consumer name already in use"],
+  clusterNotAvail: [10008, 503, "JetStream system temporarily unavailable"],
   consumerNotFound: [10014, 404, "consumer not found"],
   snapshotDeliverSubjectInvalid: [10015, 400, "deliver subject not valid"],
   consumerDurableNameNotInSubject: [

@@ -21,8 +21,6 @@ const SHORT_ANSWER_WAIT: Millis = 200;
 const CLUSTER_SILENCE: Millis = 15_000;
 const UNAVAILABLE = 10008;
 const NOT_FOUND = 10059;
-/** For a list of streams, it says that the account's streams cannot be read. */
-const OFFLINE = 10194;
 /** An offset beyond the last stream makes the answer hold only their number. */
 const NO_NAMES = 1_000_000_000;
 
@@ -163,9 +161,9 @@ export class StreamApi {
     this.#request("STREAM.NAMES", body, ANSWER, (answer) => {
       const error = answer?.error?.err_code;
       if (answer !== null || link.bytesAheadOfAnswers > received) this.#silentSince = Infinity;
-      if (answer !== null && (error === undefined || error === OFFLINE)) {
+      if (answer !== null && error === undefined) {
         this.state = "answering";
-        return error === OFFLINE ? failed({ kind: "stream", facts: null }) : answered(answer);
+        return answered(answer);
       }
       if (error === UNAVAILABLE) this.state = "unavailable";
       else if (answer !== null || !this.#mayAnswerLater) this.state = "silent";

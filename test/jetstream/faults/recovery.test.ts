@@ -211,6 +211,7 @@ test("no stream of an account whose folder cannot be listed is 'not found'", (t)
   for (const subject of ["STREAM.INFO.S", "STREAM.DELETE.S", "STREAM.NAMES", "STREAM.LIST"])
     equal(h.api(subject).error.err_code, OFFLINE, subject);
   equal(create(h).error.err_code, OFFLINE);
+  equal(h.api("STREAM.NAMES", { subject: "s.a" }).error.err_code, 10008, "a spool asks again");
   deepEqual(h.js.storage.accounts(), ["A"]);
 });
 
