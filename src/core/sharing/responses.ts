@@ -72,6 +72,9 @@ const EXPIRE_AT_ONCE = 512;
 const RESPONSE_BYTES = 600;
 /** The estimated size of the record of one trace that came back through it. */
 const TRACE_BYTES = 600;
+/** `RESPONSE_BYTES` includes a request's subject of this length. */
+const USUAL_SUBJECT = 128;
+const NO_REQUEST = "" as Latin1;
 
 export class Response implements OpenRequest {
   readonly owner: Responses;
@@ -84,7 +87,9 @@ export class Response implements OpenRequest {
   readonly from: RequesterId;
   lastActivity: Millis;
   readonly measurement: Measurement | null;
+  /** The import that the request came through, and its subject before the exporter's mappings. */
   readonly grant: ImportGrant | null;
+  readonly request: Latin1;
   /** Its position in the expiry queue, and its memory claim. Null once it is no longer pending. */
   place: Place<Response> | null = null;
   claim: Claim<Response> | null = null;
@@ -101,6 +106,7 @@ export class Response implements OpenRequest {
       readonly from: RequesterId;
       readonly measurement: Measurement | null;
       readonly grant: ImportGrant | null;
+      readonly request: Latin1;
     },
     offer: ServiceExportSpec,
     now: Millis,
@@ -115,11 +121,17 @@ export class Response implements OpenRequest {
     this.lastActivity = now;
     this.measurement = to.measurement;
     this.grant = to.grant;
+    this.request = to.request;
+  }
+
+  get isRevoked(): boolean {
+    return this.grant?.allows(this.request) === false;
   }
 
   /** The estimated memory of the entry. */
   get weight(): number {
-    const extra = (this.measurement?.weight ?? 0) + (this.grant?.extraBytes ?? 0);
+    const extra =
+      (this.measurement?.weight ?? 0) + Math.max(0, this.request.length - USUAL_SUBJECT);
     return RESPONSE_BYTES + 2 * this.bytes.length + extra;
   }
 
@@ -179,7 +191,7 @@ export class Responses implements Receiver, PendingResponses {
     const at = this.#prefix.length;
     if (subject.slice(0, at) !== latin1(this.#prefix, 0, at)) return false;
     const response = this.#entries.get(keyAt(latin1Bytes(subject), at, subject.length));
-    if (response === undefined || response.grant?.holds === false) return false;
+    if (response === undefined || response.isRevoked) return false;
     const bytes = response.subject;
     return latin1(bytes, 0, bytes.length) === subject;
   }
@@ -225,9 +237,10 @@ export class Responses implements Receiver, PendingResponses {
     offer: ServiceExportSpec,
     measurement: Measurement | null = null,
     grant: ImportGrant | null = null,
+    request = NO_REQUEST,
   ): Response {
     const bytes = copyOf(m.bytes, m.replyStart, m.replyEnd);
-    return this.openTo(importer, bytes, offer, measurement, grant);
+    return this.openTo(importer, bytes, offer, measurement, grant, request);
   }
 
   /** Like `open`, with an explicit reply subject. */
@@ -237,13 +250,14 @@ export class Responses implements Receiver, PendingResponses {
     offer: ServiceExportSpec,
     measurement: Measurement | null = null,
     grant: ImportGrant | null = null,
+    request = NO_REQUEST,
   ): Response {
     const engine = this.#engine;
     let key = randomKey(engine);
     while (this.#entries.has(key)) key = randomKey(engine);
     const hash = hashBytes(engine.accounts.hashKey, bytes, 0, bytes.length);
     const from = requesterOf(engine.scheduler.current);
-    const to = { importer, bytes, hash, from, measurement, grant };
+    const to = { importer, bytes, hash, from, measurement, grant, request };
     const response = new Response(this, key, to, offer, engine.now);
     this.#entries.set(key, response);
     this.#wait(response);
@@ -302,8 +316,8 @@ export class Responses implements Receiver, PendingResponses {
     const response = this.#answeredBy(m);
     // A late or duplicate reply.
     if (response === undefined) return;
-    const { importer, offer, grant } = response;
-    if (grant?.holds === false) return this.abandon(response);
+    const { importer, offer, grant, request } = response;
+    if (response.isRevoked) return this.abandon(response);
     if (engine.router.rewriter.cameThrough(offer)) return;
     const { trace } = m;
     const crossing = trace === null ? null : this.#cross(trace, m, response);
@@ -323,7 +337,7 @@ export class Responses implements Receiver, PendingResponses {
       // The reply is itself a request, so open a response in the opposite direction.
       reply = isAck(m)
         ? KEEP_REPLY
-        : responsesOf(engine, importer).open(this.#account, m, offer, null, grant).subject;
+        : responsesOf(engine, importer).open(this.#account, m, offer, null, grant, request).subject;
     }
     // Remove it first: the delivery may unsubscribe the requester, which would count as abandoning.
     if (ends) this.remove(response);
@@ -526,7 +540,7 @@ export class Awaited {
   /** Abandons the responses whose import has gone, in steps. A chain of imports ends with them. */
   *dropRevoked(): Task {
     yield* each(this.#each(), (response) => {
-      if (response.grant?.holds === false) response.evict();
+      if (response.isRevoked) response.evict();
     });
   }
 

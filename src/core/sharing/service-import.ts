@@ -48,7 +48,7 @@ export class ServiceImport implements Receiver {
   readonly #engine: SharingHost;
   readonly #importer: Account;
   readonly #exporter: Account;
-  readonly #spec: ServiceImportSpec;
+  readonly #grant: ImportGrant;
   readonly #offer: ServiceExportSpec;
   readonly #target: RewrittenSubject | null;
   readonly #targets: RewriteCache | null;
@@ -69,7 +69,7 @@ export class ServiceImport implements Receiver {
     this.#engine = engine;
     this.#importer = importer;
     this.#exporter = exporter;
-    this.#spec = spec;
+    this.#grant = new ImportGrant(importer, spec);
     this.#offer = offer;
     this.#share = spec.share;
     const wild = hasWildcard(spec.subject);
@@ -118,18 +118,18 @@ export class ServiceImport implements Receiver {
     if (m.replyEnd === 0) measurement?.badRequest(engine, source);
     else if (isAck(m)) reply = KEEP_REPLY;
     else {
-      const grant = this.#grant(target);
       response = responsesOf(engine, exporter).open(
         this.#importer,
         m,
         this.#offer,
         measurement,
-        grant,
+        this.#grant,
+        target.text,
       );
       reply = response.subject;
     }
     const { trace } = m;
-    const crossing = trace === null ? null : this.#cross(trace, m, subject, this.#grant(target));
+    const crossing = trace === null ? null : this.#cross(trace, m, subject, target.text);
     const info = this.#header(source, m, subject.text);
     const header = crossing?.header(m, info) ?? info;
     const inner =
@@ -178,19 +178,22 @@ export class ServiceImport implements Receiver {
     return false;
   }
 
-  #grant({ text }: RewrittenSubject): ImportGrant {
-    return new ImportGrant(this.#importer, this.#spec, text);
-  }
-
   #cross(
     trace: MessageTrace,
     m: Message,
     subject: RewrittenSubject,
-    grant: ImportGrant,
+    request: Latin1,
   ): TraceCrossing {
-    const offer = this.#offer;
+    const [offer, grant] = [this.#offer, this.#grant];
     const openWayBack = (via: Uint8Array): Response =>
-      responsesOf(this.#engine, this.#exporter).openTo(this.#importer, via, offer, null, grant);
+      responsesOf(this.#engine, this.#exporter).openTo(
+        this.#importer,
+        via,
+        offer,
+        null,
+        grant,
+        request,
+      );
     return new TraceCrossing(trace, m, {
       to: this.#exporter,
       subject: subject.text,

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AccountSpec, defineAccounts, emptySpec } from "../../../src/core/index.ts";
+import { responsesOf } from "../../../src/core/sharing/responses.ts";
 import { Rig } from "../rig.ts";
 
 const USERS = { a: { account: "A" }, b: { account: "B" }, c: { account: "C" } };
@@ -90,4 +91,10 @@ test("a revoked importer cannot go on by answering a reply", () => {
   define("A", {});
   rig.send(requester, `PUB ${second} 5\r\nafter\r\n`);
   assert.deepEqual(rig.textOf(service.id).match(/before|after/g), ["before"]);
+});
+
+test("requests through one import allocate no grant of their own", () => {
+  const { engine } = asked("C").rig;
+  const pending = [...responsesOf(engine, engine.account("C")).pending()];
+  assert.deepEqual([pending.length, new Set(pending.map(({ grant }) => grant)).size], [2, 1]);
 });
