@@ -187,3 +187,27 @@ slowTest(
     match(taken.join(), /"conn":0/);
   },
 );
+
+test("a closed account goes without the imports that a server would have to search for", async (t) => {
+  const rig = await HubRig.start(t, "Frond");
+  const [tenant, known, refused, unknown] = ["tenant", "known", "refused", "unknown"].map(
+    (name) => new Signer("account", name),
+  ) as [Signer, Signer, Signer, Signer];
+  equal((await rig.push(known)).status, 200);
+  equal((await rig.push(refused, {}, BAD_MAPPING)).status, 502);
+  const exporters = [known.id, refused.id, unknown.id];
+  const imports = exporters.map((account) => ({ type: "stream", account, subject: account }));
+  equal((await rig.push(tenant, {}, { imports })).status, 200);
+  const system = await rig.system();
+  const held = async (): Promise<string[]> => {
+    const answer = await system.request(`$SYS.REQ.ACCOUNT.${tenant.id}.CLAIMS.LOOKUP`, "", {
+      timeout: 60_000,
+    });
+    const claims = JSON.stringify(claimsIn(answer.string()));
+    return exporters.filter((account) => claims.includes(account));
+  };
+  equal((await rig.admin(tenant, "suspend")).status, 200);
+  deepEqual(await held(), [known.id]);
+  equal((await rig.admin(tenant, "resume")).status, 200);
+  deepEqual(await held(), exporters);
+});

@@ -42,7 +42,7 @@ export interface HubDeps {
   accounts(): Iterable<string>;
   /** What to publish now: the system account's token, or a version of another account. */
   delivery(account: string): Promise<string | Delivery | null>;
-  /** A value that changes whenever the account does. */
+  /** A value that changes whenever the account does; null for an unknown account. */
   version(account: string): unknown;
 }
 
@@ -281,6 +281,7 @@ export class HubLink {
       offer,
       give: async (jwt) => (await this.#deps.handOver(account, jwt, isCurrent)) || offer(jwt),
       held: () => hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN),
+      know: (other) => this.#deps.version(other) !== null && !this.#refusals.has(other),
     };
   }
 }

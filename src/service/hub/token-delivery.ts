@@ -3,7 +3,8 @@
  *
  * 1. Send the stored token. Servers confirm a token that is outside its dates, but do not apply it.
  *    So a closed account's token goes without dates, and a token without dates precedes an open
- *    account's token if that is not valid now.
+ *    account's token if that is not valid now. A closed account's token also goes without imports
+ *    from unknown accounts, because nats-server searches 2 s for each before it applies the limits.
  * 2. If the servers refuse it or it cannot be read, ask which token they hold. If that has other
  *    limits, send its claims with the right ones.
  * 3. If the limits are still wrong, close the account with a token that has no claim of its owner.
@@ -50,6 +51,8 @@ export interface Servers {
   offer(jwt: string, refusedLater?: () => void): Promise<Verdict>;
   /** The account's token at the servers; null if they have none or do not say. */
   held(): Promise<string | null>;
+  /** Whether the service has this other account, and the servers have not refused it. */
+  know(account: string): boolean;
 }
 
 /** Marks the token of step 3. It has no revocations, so its claims must never get open limits. */
@@ -116,12 +119,24 @@ export class TokenDelivery {
 
   #offerClosed(claims: OwnerClaims, signed?: string): Promise<Verdict> {
     const isDated = claims.expires > 0 || claims.notBefore > 0;
+    const kept = this.#withKnownImports(claims);
     const jwt =
-      isDated || signed === undefined
-        ? this.#what.sign(undated(claims), this.#what.limits)
+      isDated || kept !== claims || signed === undefined
+        ? this.#what.sign(undated(kept), this.#what.limits)
         : signed;
     // Members of a cluster can have different versions, which refuse different claims.
     return this.#servers.offer(jwt, () => void this.#close());
+  }
+
+  /** Returns the same object if the servers know all exporters. */
+  #withKnownImports(claims: OwnerClaims): OwnerClaims {
+    const { imports } = claims.nats;
+    if (!Array.isArray(imports)) return claims;
+    const known = imports.filter((item: { readonly account?: unknown } | null) =>
+      this.#servers.know(String(item?.account)),
+    );
+    if (known.length === imports.length) return claims;
+    return { ...claims, nats: { ...claims.nats, imports: known } };
   }
 
   /** Steps 2 and 3. Returns true if the account's limits are in force. */
