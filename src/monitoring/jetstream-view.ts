@@ -11,7 +11,7 @@ export interface JetStreamView {
   readonly queues: Readonly<Record<string, number>>;
   /** The accounts that have JetStream. */
   accountNames(): string[];
-  /** The accounts that have streams on the disk, with or without JetStream. */
+  /** The accounts that have or may have streams on the disk, with or without JetStream. */
   storedAccountNames(): string[];
   account(name: string): JetStreamAccountView | null;
 }

@@ -62,7 +62,10 @@ export function jetStreamView(
       api: { level: API_LEVEL, ...js.apiStats, inflight: omit(js.api.inflight) },
     },
     accountNames: () => [...js.accounts.keys()],
-    storedAccountNames: () => js.storage.accounts(),
+    storedAccountNames() {
+      const unlisted = [...js.accounts.values()].filter((account) => account.unlisted !== null);
+      return [...new Set([...js.storage.accounts(), ...unlisted.map(({ name }) => name)])];
+    },
     account(name) {
       const account = js.accounts.get(name);
       return account === undefined ? null : accountView(account);

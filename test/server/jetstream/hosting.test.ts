@@ -1,6 +1,6 @@
 /** A server that hosts JetStream: start and stop, accounts, reload, imports and backpressure. */
 import assert from "node:assert/strict";
-import { readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createInbox } from "@nats-io/transport-node";
@@ -145,6 +145,14 @@ test("an operator's account with stored streams is recovered before anybody conn
   await first.stop();
   const { server } = await operator.start(t, options);
   assert.equal((await monitor(server, "/jsz")).json.streams, 1);
+});
+
+test("/healthz fails while a file has the place of the streams' folder", async (t) => {
+  const storeDir = directory();
+  mkdirSync(join(storeDir, "jetstream/frond.store"), { recursive: true });
+  writeFileSync(join(storeDir, "jetstream/frond.store/streams"), "");
+  const { server } = await start(t, { jetstream: { storeDir }, httpPort: -1 });
+  assert.equal((await monitor(server, "/healthz")).status, 503);
 });
 
 test("an expired account is unhealthy only when /healthz is asked for it", async (t) => {
