@@ -20,6 +20,7 @@ export { Log } from "./log.ts";
 export { DATES_NOTE, EARLIEST_DATE, LogClock, type DatedRecords } from "./log-clock.ts";
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";
+export { notesInMark } from "./mark.ts";
 export { MemoryDisk } from "./memory/memory-disk.ts";
 export { StandInDisk } from "./memory/stand-in-disk.ts";
 export { folderName, isFolderName, nameOfFolder } from "./folder-names.ts";

@@ -12,7 +12,7 @@ import { utf8Bytes } from "../core/index.ts";
 import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
 import { type Completion, onDiskFailure, onHintFailure } from "./disk.ts";
-import type { LogState } from "./log-state.ts";
+import { type LogOptions, LogState } from "./log-state.ts";
 import { SECTOR_BYTES } from "./read/sectors.ts";
 import { eachRange, type Range } from "./removals.ts";
 import { MARK_FILE } from "./segment.ts";
@@ -237,6 +237,10 @@ export class Mark {
     return this.#state.codec.cipher?.seal(MARK_FILE, out.written()) ?? out.written();
   }
 }
+
+/** The vital notes of a log that may not open, as far as its mark has them. */
+export const notesInMark = (options: LogOptions): Backup["notes"] =>
+  new Mark(new LogState(options)).backup.notes;
 
 function decodeBackup(body: ByteReader): Backup {
   const text = (): string => textOf(body.take(body.varint()));

@@ -46,8 +46,10 @@ export function recover(
     }
     const segment = state.newSegment(name);
     segment.size = state.disk.size(segment.path);
-    if (segment.size < 0)
+    // A command that inspects a running server's log can find a segment deleted.
+    if (segment.size < 0 && state.disk.list(state.options.folder).includes(name))
       throw new StorageError("io", `${state.disk.describe(segment.path)} is not a file`);
+    segment.size = Math.max(0, segment.size);
     segment.last = state.lastSeq;
     // Equal segments need equal tables, and growing one leaves garbage behind.
     segment.resize(state.index.segments.at(-1)?.count ?? 0);

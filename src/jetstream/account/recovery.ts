@@ -25,11 +25,6 @@ interface RecoveringAccount extends StreamOwner {
 
 type Found = Recovered<MessageStore>;
 
-function offlineStream(found: Found, reason: string): OfflineAsset {
-  const subjects = found.store === null ? undefined : subjectsInMeta(found.store.meta);
-  return { reason, subjects, destroy: () => found.destroy() };
-}
-
 export class StreamRecovery {
   readonly #account: RecoveringAccount;
   /** The age of the account's newest message. */
@@ -109,7 +104,7 @@ export class StreamRecovery {
     const { host, name, offline, server } = this.#account;
     const text = `Stream '${name} > ${found.name}' is opened again, without its saved index`;
     host.log("warn", `  ${text}, because its start has failed: ${stackOf(cause)}`);
-    const waiting = offlineStream(found, messageOf(cause));
+    const waiting = this.#offline(found, messageOf(cause));
     offline.set(found.name, waiting);
     this.#abandon(found, () => {
       if (offline.get(found.name) !== waiting) return;
@@ -122,9 +117,15 @@ export class StreamRecovery {
   #putOffline(found: Found, reason: string): null {
     const { host, name, offline } = this.#account;
     host.log("error", `  Stream '${name} > ${found.name}' is offline: ${reason}`);
-    offline.set(found.name, offlineStream(found, reason));
+    offline.set(found.name, this.#offline(found, reason));
     this.#abandon(found);
     return null;
+  }
+
+  #offline(found: Found, reason: string): OfflineAsset {
+    const { name, server } = this.#account;
+    const meta = found.store?.meta ?? server.storage.metaOfOffline(name, found.name);
+    return { reason, subjects: subjectsInMeta(meta), destroy: () => found.destroy() };
   }
 
   /** Retires the store first, so that nothing which the stream does while it stops reaches the disk. */

@@ -282,6 +282,8 @@ export interface StreamStorage {
   recover(account: string): Recovered<MessageStore>[];
   /** Opens a retired stream again, without its index files. Null if nothing of it is left. */
   reopen(account: string, name: string): Recovered<MessageStore> | null;
+  /** The metadata of a stream that does not open, from the copy in its mark. Empty if that fails too. */
+  metaOfOffline(account: string, name: string): string;
   /** Creates an empty stream, and throws if one of that name is stored. Use `whenCommitted` to learn whether it reached the disk. */
   create(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
   /** Like `create`, but recovery deletes the stream unless `finishDraft` was called. */

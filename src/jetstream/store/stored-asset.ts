@@ -6,10 +6,11 @@ import type { TableCache } from "../../storage/index.ts";
 import { checkIsFolder, discardFolder, type FolderContext, isDraft } from "./folders.ts";
 import type { Durable } from "./message-store.ts";
 
+export const META_NOTE = "meta";
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
-const META_NOTES = ["meta", "meta-copy"] as const;
+const META_NOTES = [META_NOTE, "meta-copy"] as const;
 const NAME_NOTES = ["name", "name-copy"] as const;
-export const VITAL_NOTES = [META_NOTES[0], NAME_NOTES[0]];
+export const VITAL_NOTES = [META_NOTE, NAME_NOTES[0]];
 
 /** What all stores of one server share. */
 export interface StoreContext extends FolderContext {

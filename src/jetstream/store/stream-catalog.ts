@@ -13,6 +13,7 @@ import {
   isFolderName,
   MemoryDisk,
   nameOfFolder,
+  notesInMark,
   StorageError,
   TableCache,
 } from "../../storage/index.ts";
@@ -23,7 +24,7 @@ import { checkIsFolder, listFolder, vacateFolder } from "./folders.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
 import { recoverAsset, recoverAssets, type Shelf } from "./recovery.ts";
-import type { StoreContext } from "./stored-asset.ts";
+import { META_NOTE, type StoreContext } from "./stored-asset.ts";
 
 /** Frond's folder inside `<store_dir>/jetstream`, beside the account folders of nats-server. */
 export const ROOT = "frond.store";
@@ -101,6 +102,18 @@ export class StreamCatalog implements StreamStorage {
   reopen(account: string, name: string): Recovered<LogMessageStore> | null {
     const { disk } = this.#options;
     return disk ? recoverAsset(this.#shelf(disk, account), folderName(name), true) : null;
+  }
+
+  metaOfOffline(account: string, name: string): string {
+    const { disk, host, cipher = null } = this.#options;
+    if (!disk) return "";
+    const folder = `${STREAMS}/${folderName(account)}/${folderName(name)}`;
+    try {
+      const options = { disk, host, cipher, folder, label: name, syncInterval: 0 };
+      return notesInMark(options).get(META_NOTE) ?? "";
+    } catch {
+      return "";
+    }
   }
 
   create(account: string, name: string, kind: StorageKind, meta: string): LogMessageStore {

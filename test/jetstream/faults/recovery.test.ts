@@ -218,11 +218,14 @@ test("no stream of an account whose folder cannot be listed is 'not found'", (t)
 test("a lookup by subject names an offline stream that may store it", (t) => {
   const h = filled();
   const names = (subject: string) => h.api("STREAM.NAMES", { subject }).streams;
-  loseInode(t, h, (path) => path === `${FOLDER}/consumers`);
-  h.restart();
-  t.mock.restoreAll();
-  deepEqual(["s.a", "z", "other", ">"].map(names), [["S"], ["Z"], null, ["S", "Z"]]);
-  loseInode(t, h, (path) => path === FOLDER);
+  for (const lost of [`${FOLDER}/consumers`, `${FOLDER}/0000`]) {
+    loseInode(t, h, (path) => path.startsWith(lost));
+    h.restart();
+    t.mock.restoreAll();
+    equal(h.api("STREAM.INFO.S").error.err_code, OFFLINE);
+    deepEqual(["s.a", "z", "other", ">"].map(names), [["S"], ["Z"], null, ["S", "Z"]]);
+  }
+  loseInode(t, h, (path) => path.startsWith(FOLDER));
   h.restart();
   deepEqual(["s.a", "z", "other", ">"].map(names), [["S"], ["Z"], ["S"], ["Z"]]);
 });
