@@ -49,6 +49,19 @@ for (const error of [new StorageError("io", "input/output error"), new TypeError
   });
 }
 
+test("finished commands do not fill the stand-in of a small queue", async (t) => {
+  const site = await FleetSite.online(t, { fleet: "max_bytes: 1000" });
+  await site.stopDevice();
+  await startDamaged(t, site);
+  const bodies = Array.from({ length: 20 }, (_, n) => `${n}`);
+  for (const body of bodies) site.send("valve", body);
+  deepEqual(
+    await site.received(bodies.length),
+    bodies.map((body) => `valve ${body}`),
+  );
+  deepEqual([await site.waiting(), await problems(site)], [0, ["store_failed"]]);
+});
+
 test("a command that the unopened queue may hold stays at the hub", async (t) => {
   const site = await FleetSite.online(t);
   site.send("valve", "unacknowledged");

@@ -15,8 +15,10 @@ import {
   type Completion,
   type Disk,
   Log,
+  MemoryDisk,
   RecordView,
   StandInDisk,
+  type StorageError,
   type StorageHost,
 } from "../../storage/index.ts";
 import { resultSubject } from "../contract/names.ts";
@@ -126,8 +128,6 @@ export class CommandQueue {
   changes = 0;
   /** Tells this store from the device's earlier ones. */
   readonly id: string;
-  /** The device's own queue could not be opened, and may hold commands that this one does not know. */
-  readonly isStandIn: boolean;
   /** The reply subjects of requests derive from it. */
   readonly secret: string;
   settings: QueueSettings = { subjects: [], maxBytes: 0, requestsOnly: false };
@@ -138,6 +138,8 @@ export class CommandQueue {
   readonly #host: QueueHost;
   readonly #name: string;
   readonly #log: Log;
+  /** Why the device's own queue could not be opened, or null. */
+  readonly #fault: StorageError | null;
   readonly #begun: ReadonlySet<Command>;
   #resultBytes = 0;
   #stateSeq = 0;
@@ -147,10 +149,11 @@ export class CommandQueue {
   constructor(host: QueueHost, disk: Disk, name: string) {
     this.#host = host;
     this.#name = name;
-    this.isStandIn = disk instanceof StandInDisk;
+    this.#fault = disk instanceof StandInDisk ? disk.error : null;
     const settings = { syncInterval: SYNC_INTERVAL, segmentBytes: SEGMENT_BYTES, isQueue: true };
     this.#log = new Log({
-      disk,
+      // Writes that can never succeed would pile up until they fill the queue.
+      disk: this.isStandIn ? new MemoryDisk() : disk,
       host,
       folder: LOG_FOLDER,
       label: `the commands of ${name}`,
@@ -172,13 +175,18 @@ export class CommandQueue {
     this.secret = this.#token("secret", SECRET_LENGTH);
   }
 
+  /** The device's own queue could not be opened, and may hold commands that this one does not know. */
+  get isStandIn(): boolean {
+    return this.#fault !== null;
+  }
+
   get damaged(): number {
     return this.#log.lost.count + this.#malformed;
   }
 
   /** Why the queue cannot be written, or "". */
   get error(): string {
-    return this.#log.failure?.message ?? "";
+    return (this.#fault ?? this.#log.failure)?.message ?? "";
   }
 
   get isFull(): boolean {
@@ -398,7 +406,7 @@ export class CommandQueue {
 
   /** Calls back when all changes would survive a power failure. */
   sync(done: Completion): void {
-    this.#log.sync(done);
+    this.#log.sync((error) => done(this.#fault ?? error));
   }
 
   close(done: Completion): void {

@@ -6,13 +6,13 @@ import { MemoryDisk } from "./memory-disk.ts";
 /** An empty disk that fails each write, as a read-only one does. Its error names the `cause`. */
 export class StandInDisk extends MemoryDisk {
   override readonly isVolatile = false;
+  readonly error: StorageError;
   readonly #describe: Disk["describe"];
-  readonly #error: StorageError;
 
   constructor(describe: Disk["describe"], cause: unknown) {
     super();
     this.#describe = describe;
-    this.#error = new StorageError("io", `its folder could not be opened: ${messageOf(cause)}`);
+    this.error = new StorageError("io", `its folder could not be opened: ${messageOf(cause)}`);
   }
 
   override describe(path: string): string {
@@ -20,7 +20,7 @@ export class StandInDisk extends MemoryDisk {
   }
 
   override write(_path: string, _position: number, _bytes: Uint8Array, done: Completion): void {
-    done(this.#error);
+    done(this.error);
   }
 
   /** It holds no lock. */
