@@ -5,7 +5,8 @@
  * A cache may have recorded a deletion that the hub has refused, or undone since. A JWT that such a
  * record keeps out therefore takes these steps:
  *
- * 1. It must come from another server. Any empty response confirms the deletion, and ends the lookup.
+ * 1. It must come from the hub or, without one, from another server. Any empty response confirms
+ *    the deletion, and ends the lookup.
  * 2. The lookup waits for its whole timeout, because the number of servers behind a leaf link is unknown.
  * 3. It asks again, so that a deletion or a push during that wait counts. A second JWT restores the account.
  */

@@ -35,8 +35,8 @@ export interface ClaimsHost {
   readonly engine: Engine;
   readonly log: AuthLog;
   readonly systemAccount: string;
-  /** Whether the system account has leaf remotes. */
-  hasRemotes(): boolean;
+  /** Whether the system account has remotes that lead to a hub. */
+  hasHubs(): boolean;
   /** Must be called after publishing from outside an engine call, to update the engine's timer. */
   afterCall(): void;
 }
@@ -150,12 +150,9 @@ export class ClaimsResponder {
     const isDeleted = (jwt: string): boolean =>
       store?.options.evict === true && store.deletedAt(key) >= peekClaims(jwt).issuedAt;
     const answers = new LookupAnswers(others, isDeleted);
-    const [deleteCount, wasCutOff] = [store?.deleteCount, this.#isCutOff()];
+    const deleteCount = store?.deleteCount;
     const mayRestore = (source?: Link | null): boolean =>
-      source?.kind.isServer === true &&
-      store?.deleteCount === deleteCount &&
-      !wasCutOff &&
-      !this.#isCutOff();
+      store?.deleteCount === deleteCount && this.#isAuthority(source);
     const ask = (): void => this.#publish(subject, reply, new Uint8Array(0));
     const finish = (fetched: Fetched): void => {
       timer.cancel();
@@ -180,11 +177,14 @@ export class ClaimsResponder {
     queueMicrotask(onEngine(this.#host, ask));
   }
 
-  /** Whether this server has hubs but reaches none, so that their silence confirms nothing. */
-  #isCutOff(): boolean {
-    if (!this.#host.hasRemotes()) return false;
-    const leaves = this.#link?.account.leaves.values() ?? [];
-    return ![...leaves].some(({ leaf }) => leaf?.solicited === true);
+  /**
+   * Whether an answer on this link may undo a deletion. Below a hub only the hub's may, because a
+   * stale neighbour answers even while the hub's link is down, stalled or slower than the timeout.
+   */
+  #isAuthority(source?: Link | null): boolean {
+    const leaves = [...(this.#link?.account.leaves ?? [])];
+    const hasHubs = this.#host.hasHubs() || leaves.some(({ leaf }) => leaf?.isSpoke === true);
+    return (hasHubs ? source?.leaf?.isSpoke : source?.kind.isServer) === true;
   }
 
   /** Subscribes a handler that runs in a microtask, after the engine has routed the message. */

@@ -143,9 +143,9 @@ export class OperatorMode {
       },
       log,
       systemAccount,
-      hasRemotes: () =>
+      hasHubs: () =>
         host.options.leafnodes.remotes.some(
-          (one) => one.account === systemAccount && !one.disabled,
+          (one) => one.account === systemAccount && !one.disabled && !one.hub,
         ),
       afterCall: () => host.afterCall(),
     };

@@ -67,6 +67,17 @@ async function startSite(t: TestContext, hub: Server, resolver: { dir: string; t
   return site;
 }
 
+/** Starts a leaf node of `server` that has the JWT, and waits until it answers lookups. */
+async function startFull(t: TestContext, server: Server): Promise<void> {
+  const { server: leaf } = await operator.start(t, {
+    resolver: { type: "full", dir: directory() },
+    resolverPreload: { ...Object.fromEntries(operator.preload), [ACCOUNT.public]: JWT },
+    leafnodes: { remotes: [remoteTo(server.leafUrl)] },
+  });
+  await leaf.ready({ links: true, ...PATIENT });
+  await request(await user(t, server, operator.system), LOOKUP);
+}
+
 test("a cache admits an account again whose deletion the hub has refused, also offline afterwards", async (t) => {
   const [hub, dir] = [await startHub(t, {}), directory()];
   const { server, log } = await startSite(t, hub.server, { dir, timeout: SHORT });
@@ -117,14 +128,30 @@ test("a stale leaf node revives nothing at a cache that is cut off from its hub"
       remotes: [{ ...remoteTo(hub.leafUrl), credentials: credsFile(new Key("account")).path }],
     },
   });
-  const { server: stale } = await operator.start(t, {
-    resolver: { type: "full", dir: directory() },
-    resolverPreload: { ...Object.fromEntries(operator.preload), [ACCOUNT.public]: JWT },
-    leafnodes: { remotes: [remoteTo(server.leafUrl)] },
-  });
-  await stale.ready({ links: true, ...PATIENT });
-  await request(await user(t, server, operator.system), LOOKUP);
+  await startFull(t, server);
   assert.ok(!(await admits(t, server)));
+});
+
+test("a stale leaf node revives nothing at a cache whose hub does not answer in time", async (t) => {
+  const { server: hub } = await operator.start(t, { leafnodes: { port: -1 } });
+  const { server } = await operator.start(t, {
+    resolver: { type: "cache", dir: recorded(), timeout: SHORT },
+    authorization,
+    leafnodes: { port: -1, remotes: [remoteTo(hub.leafUrl)] },
+  });
+  await server.ready({ links: true, ...PATIENT });
+  await startFull(t, server);
+  assert.ok(!(await admits(t, server)));
+});
+
+test("a cache without a hub restores an account from a full resolver below it", async (t) => {
+  const { server } = await operator.start(t, {
+    resolver: { type: "cache", dir: recorded(), timeout: SHORT },
+    authorization,
+    leafnodes: { port: -1 },
+  });
+  await startFull(t, server);
+  await until("the restore", () => admits(t, server));
 });
 
 test("a deletion during the lookup keeps the account out", async (t) => {
