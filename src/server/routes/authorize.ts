@@ -1,7 +1,7 @@
 /** Authenticates incoming routes by the cluster's user and password, or by their certificate. */
 import { type Crypto, subjectNames } from "../../auth/index.ts";
 import type { ClusterOptions, ServerUrl } from "../../config/index.ts";
-import type { Engine, RouteOptions } from "../../core/index.ts";
+import type { Engine, RouteCredentials, RouteOptions } from "../../core/index.ts";
 import { logFailure } from "../../core/runtime/failure.ts";
 import { RoutePasswords } from "./passwords.ts";
 
@@ -31,7 +31,8 @@ export function routeAuthorizer(
   }
   if (user === "") return null;
   const inUrls = routes.flatMap((url) => url.password ?? []);
-  const passwords = new RoutePasswords(crypto, { password, previousPassword, inUrls }, (text) =>
+  const seen = (): string[] => [...inUrls, ...routeLogins(engine).map(({ pass }) => pass)];
+  const passwords = new RoutePasswords(crypto, { password, previousPassword, seen }, (text) =>
     engine.log("warn", null, text),
   );
   return (asked, later) => {
@@ -41,6 +42,12 @@ export function routeAuthorizer(
     };
     return asked.user === user && passwords.check({ ...asked, failed }, later);
   };
+}
+
+/** The credentials with which the routes of the members have logged in. */
+export function routeLogins({ cluster }: Engine): RouteCredentials[] {
+  const links = [...cluster.members].flatMap(({ routes }) => routes);
+  return links.flatMap(({ route }) => route?.credentials ?? []);
 }
 
 /**

@@ -1,10 +1,12 @@
 /** Another password, and other certificates, for the routes of a running cluster: nobody leaves it, and no message is lost. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { hashSync } from "bcryptjs";
 import type { StartOptions } from "../../../src/server/index.ts";
+import { routeLogins } from "../../../src/server/routes/authorize.ts";
+import { isAssumed } from "../../../src/server/routes/passwords.ts";
 import { logged, makeCertificate, until } from "../peers.ts";
-import { isMesh, type Member, member } from "./members.ts";
+import { isMesh, type Member, member, neighbours } from "./members.ts";
 
 type Cluster = NonNullable<StartOptions["cluster"]>;
 
@@ -82,22 +84,67 @@ test("a new password for routes, one member after the other", async (t) => {
   await isMesh(...members, next);
 });
 
+const hashed = (password: string, previous?: string): Cluster => ({
+  authorization: { user: USER, password: hashSync(password, 4), timeout: 50_000 },
+  ...(previous !== undefined && { previousPassword: hashSync(previous, 4) }),
+});
+
 test("a rotation whose hashes are salted anew at each step keeps the routes", async (t) => {
-  const salted = (password: string): Cluster => ({
-    authorization: { user: USER, password: hashSync(password, 4), timeout: 50_000 },
-  });
-  const one = await member(t, "n1", [], { cluster: salted("old") });
+  const one = await member(t, "n1", [], { cluster: hashed("old") });
   const two = await member(t, "n2", [{ ...one, route: dialled([one], "old")[0] ?? "" }]);
   await isMesh(one, two);
   const past = closings([one, two]).length;
-  await reload(one, { ...salted("new"), previousPassword: hashSync("old", 4) });
+  await reload(one, hashed("new", "old"));
   await (await traffic([one, two])).end();
-  await reload(one, salted("new"));
+  await reload(one, hashed("new"));
   await logged(one.log, /Routes stay open/);
   await (await traffic([one, two])).end();
   assert.deepEqual(closings([one, two]).slice(past), []);
-  await reload(one, salted("third"));
+  await reload(one, hashed("third"));
   await logged(two.log, /Authorization Violation/);
+});
+
+/** A member that only listens is in a rotation, and has the routes of a member with the old password. */
+async function rotating(t: TestContext) {
+  const one = await member(t, "n1", [], { cluster: hashed("old") });
+  const join = async (name: string, password: string): Promise<Member> => {
+    const joined = await member(t, name, [{ ...one, route: dialled([one], password)[0] ?? "" }]);
+    await until(`the routes of ${name}`, () => neighbours(one).includes(name));
+    return joined;
+  };
+  const two = await join("n2", "old");
+  await reload(one, hashed("new", "old"));
+  const logins = routeLogins(one.server.inner.engine);
+  await until("the checks", () => logins.every(({ knownPasswords }) => knownPasswords?.size === 2));
+  return { one, two, join };
+}
+
+test("another route's login shows that a rotation ends with a third password", async (t) => {
+  const { one, two, join } = await rotating(t);
+  await join("n3", "new");
+  await reload(one, hashed("third"));
+  await logged(two.log, /Authorization Violation/);
+});
+
+test("the first login with a third password closes the routes that were assumed to know it", async (t) => {
+  const { one, two, join } = await rotating(t);
+  await reload(one, hashed("third"));
+  await logged(one.log, /Routes stay open/);
+  await join("n3", "third");
+  await logged(two.log, /Authorization Violation/);
+});
+
+test("a login with the rotated password confirms the routes that were assumed to know it", async (t) => {
+  const { one, two, join } = await rotating(t);
+  await reload(one, hashed("new"));
+  await logged(one.log, /Routes stay open/);
+  await join("n3", "new");
+  await until("the checks", () => !routeLogins(one.server.inner.engine).some(isAssumed));
+  assert.ok(neighbours(one).includes("n2"));
+  assert.deepEqual(
+    two.log.filter((line) => line.includes("Authorization Violation")),
+    [],
+  );
 });
 
 test("an account gets routes of its own in the same reload as a new password", async (t) => {

@@ -14,7 +14,7 @@ async function history(pass: string, steps: string, hasUrls: boolean) {
     const configured = {
       password: hashSync(current, 4),
       previousPassword: previous === undefined ? "" : hashSync(previous, 4),
-      inUrls: hasUrls ? [current] : [],
+      seen: () => (hasUrls ? [current] : []),
     };
     const passwords = new RoutePasswords(new TestCrypto(), configured, (text) =>
       warnings.push(text),
@@ -53,4 +53,5 @@ test("the password in a route URL tells a new salt from a new password", async (
 
 test("a member that cannot compare two hashes says what it has assumed", async () => {
   assert.deepEqual(await history("a", "a b/a b", false), { stays: true, warnings: 1 });
+  assert.deepEqual(await history("a", "a b/a d/c", false), { stays: true, warnings: 1 });
 });
