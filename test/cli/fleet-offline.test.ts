@@ -1,11 +1,12 @@
 /** What the office and a device say about a stream or consumer that the hub cannot open. */
-import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { rmSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { messageOf } from "../../src/core/index.ts";
 import { FleetManager } from "../../src/office/manager/index.ts";
+import { readLatest } from "../../src/office/manager/readings/latest.ts";
 import { ensureStreams } from "../../src/office/setup/issue.ts";
 import { StorageError } from "../../src/storage/index.ts";
 import { NodeDisk } from "../../src/storage/node/index.ts";
@@ -35,7 +36,9 @@ async function hubWithout(t: TestContext, item: string, readings = "READINGS") {
   const before = new FleetManager(nc);
   await before.init();
   await before.add(["a", "b"]);
-  await (await jetstreamManager(nc)).streams.add({ name: readings, subjects: ["telemetry.>"] });
+  const { streams, consumers } = await jetstreamManager(nc);
+  await streams.add({ name: readings, subjects: ["telemetry.>"] });
+  await consumers.add(readings, { durable_name: "ingest", ack_policy: "explicit" });
   await nc.request("telemetry.a.level", "1");
   const problems = [{ code: "results_not_stored", text: "cannot report results" }];
   if (item === "FLEET_RESULTS")
@@ -72,7 +75,8 @@ for (const stream of ["READINGS", "FLEET_RESULTS", "FLEET_STATUS", "FLEET_COMMAN
 
 test("the list names an offline consumer, and serves the other devices", async (t) => {
   const { fleet } = await hubWithout(t, "b");
-  const { devices, gaps } = await fleet.list();
+  const { devices, gaps, problems } = await fleet.list();
+  deepEqual(problems, []);
   const b = devices.find(({ name }) => name === "b");
   deepEqual(
     b?.problems.map(({ subcode }) => subcode),
@@ -85,6 +89,20 @@ test("the list names an offline consumer, and serves the other devices", async (
   match(notes.join(), /consumer of b is offline/);
   match(await fleet.forget("b").then(String, messageOf), /the consumer b is offline/);
   doesNotMatch(JSON.stringify(b), CREATES);
+});
+
+test("the list names the offline consumer of a program that reads the readings", async (t) => {
+  const { fleet } = await hubWithout(t, "ingest");
+  const { problems } = await fleet.list();
+  deepEqual(
+    problems.map(({ subcode, text }) => [subcode, text]),
+    [["hub_consumer_offline", "The consumer ingest of READINGS is offline: damaged inode"]],
+  );
+});
+
+slowTest("the readings of an account whose streams cannot be listed are offline", async (t) => {
+  const { fleet } = await hubWithout(t, "A");
+  await rejects(readLatest(fleet.api, "telemetry.a.>"), /stream READINGS is offline: /);
 });
 
 for (const stream of ["READINGS", "TELEMETRY"]) {

@@ -95,6 +95,7 @@ const LATER_DEVICE_REMEDIES = {
 
 const LATER_HUB_REMEDIES = {
   stream_offline: OFFLINE_REMEDY,
+  hub_consumer_offline: OFFLINE_REMEDY,
   subject_flood:
     'Give the sensor a fixed topic. Then run "frond spool purge --subject TOPIC" on the device, and "nats stream purge READINGS --subject SUBJECT"',
   data_flood:
@@ -177,6 +178,8 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   consumer_offline: "The hub has the device's consumer, but cannot open it. Its commands wait",
   stream_offline:
     "The hub has a stream, but cannot open it, or the cluster members that hold it do not answer",
+  hub_consumer_offline:
+    "A Frond hub has a consumer that belongs to no device, such as a reader's, but cannot open it",
   stream_full:
     "A stream of the fleet has used 80 % of a limit. The text names the devices that use most",
   account_full: "The account has used 80 % of a limit",

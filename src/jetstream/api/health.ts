@@ -11,6 +11,8 @@ const NEARLY_FULL = 0.8;
 /** A disk is short of space if it has less than both of these free. */
 const [MIN_FREE_SHARE, MIN_FREE_BYTES] = [0.1, 5e9];
 const LOSS_REPORT_TIME: Millis = 7 * 86_400_000;
+/** Limits the streams with offline consumers that are reported, and the names for each. */
+const MAX_OFFLINE = 10;
 
 /** A member is absent while there is nothing to report. */
 export function healthOf(account: JetStreamAccount): JsonObject {
@@ -20,10 +22,23 @@ export function healthOf(account: JetStreamAccount): JsonObject {
   return {
     refuses_writes: refusalOf(account),
     confined: confined.length > 0 ? confined : undefined,
+    offline_consumers: offlineConsumersOf(account),
     short_of_disk: shortageOf(account),
     unclean_stop: isRecent ? omitEmpty(options.possibleLoss()) : undefined,
     expiry_delayed: omitEmpty([...streams.values()].some(({ expiry }) => expiry.isDelayed)),
   };
+}
+
+/** For each stream that has some: their number, the first names, and the first one's reason. */
+function offlineConsumersOf({ streams }: JetStreamAccount): JsonObject[] | undefined {
+  const affected = [...streams.values()].filter((one) => one.offlineConsumers.size > 0);
+  if (affected.length === 0) return undefined;
+  return affected.slice(0, MAX_OFFLINE).map(({ name, offlineConsumers: offline }) => ({
+    stream: name,
+    count: offline.size,
+    names: [...offline.keys()].slice(0, MAX_OFFLINE),
+    reason: offline.values().next().value?.reason,
+  }));
 }
 
 function refusalOf(account: JetStreamAccount): string | undefined {

@@ -1,9 +1,12 @@
 /** The state of the hub's storage: what a Frond hub reports about it, and how long it keeps readings. */
+import { printable } from "../../../core/index.ts";
+import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
 import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
 import { READINGS_STREAM } from "../../../fleet/contract/readings.ts";
 import type { Retention } from "../../../fleet/contract/rows.ts";
 import { NANOS } from "../../../fleet/contract/settings.ts";
 import { clockOf, type JetStreamApi } from "../api.ts";
+import { reasonText } from "./stream-list.ts";
 
 /** The member `frond` of the account's info. nats-server has none. */
 export interface HubHealth {
@@ -12,6 +15,15 @@ export interface HubHealth {
   readonly unclean_stop?: string;
   readonly expiry_delayed?: boolean;
   readonly confined?: readonly ConfinedDevice[];
+  readonly offline_consumers?: readonly OfflineConsumers[];
+}
+
+/** The consumers of one stream that the hub cannot open. It lists only the first names, and one reason. */
+interface OfflineConsumers {
+  readonly stream: string;
+  readonly count: number;
+  readonly names: readonly string[];
+  readonly reason: string;
 }
 
 /** A device whose messages a stream has refused or evicted within a day, because of `frond.confine`. */
@@ -34,7 +46,10 @@ const MIN_SHARE = 0.1;
 
 export function healthProblems(health: HubHealth = {}): Problem[] {
   const { refuses_writes: refusal, short_of_disk: shortage, unclean_stop: loss } = health;
+  // The consumers of devices are reported with their devices.
+  const offline = health.offline_consumers?.filter(({ stream }) => stream !== COMMANDS_STREAM);
   return [
+    ...(offline ?? []).map(offlineConsumerProblem),
     refusal !== undefined && problemOf("hub_refuses_writes", `The hub refuses writes: ${refusal}`),
     shortage !== undefined &&
       problemOf("hub_disk_low", `The hub is short of disk space: ${shortage}`),
@@ -45,6 +60,13 @@ export function healthProblems(health: HubHealth = {}): Problem[] {
         "The hub's date has advanced by over a day since its last run, and it will soon delete what has expired",
       ),
   ].filter((problem) => problem !== false);
+}
+
+function offlineConsumerProblem({ stream, count, names, reason }: OfflineConsumers): Problem {
+  const more = count > names.length ? ` and ${count - names.length} more` : "";
+  const which = printable(`${names.join(", ")}${more} of ${stream}`);
+  const text = count === 1 ? `The consumer ${which} is` : `The consumers ${which} are`;
+  return problemOf("hub_consumer_offline", `${text} offline${reasonText(reason)}`);
 }
 
 /** Undefined without readings, and if the login may not ask. */

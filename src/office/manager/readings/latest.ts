@@ -5,7 +5,9 @@ import {
   absentIf,
   clockOf,
   CODES,
+  hasCode,
   inParallel,
+  isOfflineStream,
   type JetStreamApi,
   type StreamInfo,
 } from "../api.ts";
@@ -118,7 +120,12 @@ export function sampleEach(
 export async function streamsOf(api: JetStreamApi, filter: string): Promise<string[]> {
   const found = await api
     .callWithRetries<{ streams: string[] | null }>("STREAM.NAMES", { subject: filter })
-    .catch(absentIf(CODES.denied));
+    .catch(async (error: unknown) => {
+      // A Frond hub gives this error too if it cannot list the account's streams.
+      if (!hasCode(error, CODES.unavailable)) return absentIf(CODES.denied)(error);
+      const cause = await api.stream(READINGS_STREAM, false).catch((other: unknown) => other);
+      throw isOfflineStream(cause) ? cause : error;
+    });
   // A mirror, or a stream with sources, has no subjects by which the hub could find it.
   return found?.streams?.length ? found.streams : [READINGS_STREAM];
 }
