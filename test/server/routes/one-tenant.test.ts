@@ -69,6 +69,22 @@ async function crosses(from: Peer, to: Peer, subject: string, word: string): Pro
   });
 }
 
+test("a member with a small max_control_line reaches all queue groups of one with the default", async (t) => {
+  const operator = new Operator();
+  const account = operator.account({});
+  const cluster = { name: "C", host: "127.0.0.1", port: -1 };
+  const a = await operator.start(t, { serverName: "a", cluster, maxControlLine: 1000 });
+  const routes = [`nats://127.0.0.1:${a.server.inner.listeners.port("routes")}`];
+  const b = await operator.start(t, { serverName: "b", cluster: { ...cluster, routes } });
+  const [here, there] = [await user(t, a.server, account), await user(t, b.server, account)];
+  for (let i = 0; i < 600; i++) there.send(`SUB jobs ${String(i).padStart(36, "q")} ${i}\r\n`);
+  there.send("SUB hello last\r\n");
+  await crosses(here, there, "hello", "ready");
+  here.send("PUB jobs 0\r\n\r\n");
+  await crosses(here, there, "hello", "done");
+  assert.equal(there.received.match(/MSG jobs /g)?.length, 600);
+});
+
 for (const kind of ["route", "gateway"]) {
   for (const [name, { exporter: claims, import: wanted, send, options }] of Object.entries(CASES)) {
     test(`a ${kind} survives ${name}`, async (t) => {

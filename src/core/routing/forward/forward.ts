@@ -12,7 +12,7 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { countOut, LINE_ROOM, MAX_RANGES } from "../deliver/deliver-one.ts";
 import type { ChosenGroups, Forwarder, ClusterRouting, RoutingHost } from "../host.ts";
-import { longestLine } from "../../runtime/output/server-limits.ts";
+import { longestLine, USUAL_LINE } from "../../runtime/output/server-limits.ts";
 import { hasLongLine } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
 
@@ -155,7 +155,8 @@ function groupsThatFit(
   link: Link,
   groups: readonly QueueGroup[],
 ): readonly QueueGroup[] | null {
-  const limit = longestLine(engine, link);
+  // Only this server may have a small limit, and its peers' groups must still get their messages.
+  const limit = Math.max(USUAL_LINE * link.kind.controlLines, longestLine(engine, link));
   const { account } = groups[0]?.subs[0] ?? groups[0]?.gateways[0] ?? source ?? link;
   const prefix = forwarderOf(engine, link).prefixLength(source, account);
   let room =
