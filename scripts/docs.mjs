@@ -1,5 +1,5 @@
 // Writes docs/config.md, docs/internals/lifecycle.md, the table in docs/limits.md and the option types from the
-// tables in the source. With --check it only reports whether they are current.
+// tables in the source, and the spare updater in maintenance.sh. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { describeOptions, FROND_SETTING_DOCS } from "../dist/src/config/index.js";
@@ -13,6 +13,7 @@ import { ADVANCED_LIMITS, LIMITS } from "../dist/src/core/contract/limits.js";
 import { REMOTE_STATES } from "../dist/src/core/contract/remote-states.js";
 import { SOCKET_LIFE } from "../dist/src/transports/node/tcp/socket-wire.js";
 import { optionsInput } from "./options-input.mjs";
+import { withSpareUpdater } from "./package/updater-files.mjs";
 
 /** @param {string} text */
 const cell = (text) => text.replaceAll("|", "\\|");
@@ -354,6 +355,9 @@ const files = {
   "docs/config.md": text,
   "docs/internals/lifecycle.md": lifecycle,
   "src/config/options-input.ts": optionsInput(),
+  "examples/fleet/maintenance.sh": withSpareUpdater(
+    readFileSync(new URL("../examples/fleet/maintenance.sh", import.meta.url), "utf8"),
+  ),
 };
 for (const [name, wanted] of Object.entries(files)) {
   const file = new URL(`../${name}`, import.meta.url);

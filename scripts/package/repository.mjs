@@ -17,7 +17,6 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { DEBIAN_ARCHITECTURES } from "./deb.mjs";
 import { addPatches, isPatchName, PATCHES } from "./patches.mjs";
-import { updaterFiles } from "./updater-files.mjs";
 
 export const KEY_ADVICE = `To make a signing key, run this once, and back up ~/.gnupg:
 
@@ -201,7 +200,6 @@ export function writeRepository({ key: keyName, url, folder, packages }) {
     const example = new URL(`../../examples/fleet/${name}`, import.meta.url);
     write(join(folder, "setup", name), readFileSync(example));
   }
-  for (const { name, body } of updaterFiles()) write(join(folder, "setup/updater", name), body);
   writeIndex(folder, index);
   console.log(`Signed with ${key}`);
 }

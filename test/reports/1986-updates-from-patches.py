@@ -102,7 +102,7 @@ def a_repeated_request_is_not_refused_for_its_own_files(device):
 def the_base_gives_way_on_a_nearly_full_disk(device):
     publisher = after_one_update(device)
     publisher.publish(publisher.build(3))
-    write("/run/bin/df", f"#!/bin/sh\n[ -e {BASE} ] && echo 1 || echo 2000\n", 0o755)
+    write("/run/bin/df", f"#!/bin/sh\n[ -e {BASE} ] && echo 1 || echo 20000\n", 0o755)
     gets_whole_package(device, 3, "")
 
 

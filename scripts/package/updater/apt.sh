@@ -18,10 +18,15 @@ await_lock() (
   tries=$(($1 * 12))
   shift
   while :; do
-    output=$(LANGUAGE=C "$@" 2>&1)
-    code=$?
+    # A program that a package starts may keep the pipe open, so a last line marks the end.
+    output=$({
+      LANGUAGE=C "$@" 2>&1
+      printf '\nfrond-exit-code %s\n' $?
+    } | sed '/^frond-exit-code /q')
+    code=${output##* }
+    output=$(printf '%s\n' "$output" | sed '$d')
     tries=$((tries - 1))
-    if [ $code = 0 ] || [ $tries = 0 ]; then break; fi
+    if [ "$code" = 0 ] || [ $tries = 0 ]; then break; fi
     printf '%s\n' "$output" | grep -Eq '^E: Could not get lock|^dpkg: error: .*locked by' || break
     sleep 5
   done
@@ -31,7 +36,7 @@ await_lock() (
 
 # The system's daily download can take long on a slow line.
 apt_get() {
-  await_lock 60 apt-get -qq "$@" -o Dpkg::Options::=--force-confold -o Dpkg::Use-Pty=false
+  await_lock 60 apt-get -qq "$@" -o Dpkg::Options::=--force-confold
 }
 
 # Prints a command's output only if it fails, because the answer crosses a metered line.

@@ -12,8 +12,9 @@ links_up() {
 }
 
 # Succeeds if the updater in the folder $1 passes the test $2.
+# Only the unit has NATS_URL, and a test after a reboot must use the same login as the one before the update.
 passes() {
-  [ "$(timeout --kill-after 10 120 sh "$1/main.sh" "$2" 2>/dev/null </dev/null)" = ok ]
+  [ "$(env -u NATS_URL timeout --kill-after 10 120 sh "$1/main.sh" "$2" 2>/dev/null </dev/null)" = ok ]
 }
 
 save_updater() {
@@ -114,13 +115,25 @@ await_link() {
   return 1
 }
 
+# The pauses outlast a restart of the server, during which the probe fails at once.
+await_answer() {
+  for _ in 1 2 3; do
+    passes "$1" probe && return
+    sleep 15
+  done
+  passes "$1" probe
+}
+
 # Prints why the installed version cannot stay, or nothing.
 find_fault() {
-  if ! passes $packaged check; then
+  successor=$packaged
+  # A package up to 0.9.0 has neither of these, and leaves the jobs to the fallback.
+  [ -e $packaged ] || [ -e /usr/lib/frond/maintenance.sh ] || successor=$fallback
+  if [ $successor = $packaged ] && ! passes $packaged check; then
     echo "has a broken updater"
   elif ! await_link >&2; then
     echo "has no link to the hub"
-  elif [ -e $saved/probed ] && ! passes $packaged probe && ! passes $packaged probe; then
+  elif [ -e $saved/probed ] && ! await_answer $successor; then
     echo "does not answer maintenance requests"
   fi
 }

@@ -44,14 +44,14 @@ with_source() {
 
 # Runs apt_get or download_frond with the arguments that install Frond alone.
 only_frond() {
-  "$@" install --only-upgrade --no-install-recommends --no-remove frond
+  "$@" install --only-upgrade --no-install-recommends --no-remove -o Dpkg::Use-Pty=false frond
 }
 
 # Succeeds if the folder $1, with $3 KiB more, has room for $2 times the installed package.
 has_room() (
   size=$(package_field Installed-Size)
   needed=$((${size:-0} * $2))
-  free=$(df -k --output=avail "$1" | tail -n 1)
+  free=$(free_kibibytes "$1")
   [ $((free + $3)) -lt $needed ] || exit 0
   echo "not enough disk space: $1 has $((free / 1024)) MiB free, and the update needs $((needed / 1024 + 1)) MiB"
   exit 1
@@ -61,10 +61,6 @@ has_room() (
 # package, and two executables beside the one that the listener still runs.
 update_fits() {
   has_room /usr/bin 3 "$1" && has_room "${saved%/*}" 2 "$1"
-}
-
-kibibytes_in() {
-  du -skc "$1" 2>/dev/null | tail -n 1 | cut -f 1
 }
 
 # An earlier attempt's files do not count against the update. The base of the patches is deleted if only it is in the way.
