@@ -11,11 +11,13 @@ import { pack } from "./releases.ts";
 import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleDevices } from "./sample-devices.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
+import { writeSampleFullQueue } from "./sample-full-queue.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
 import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
 import { writeSampleRequests } from "./sample-requests.ts";
 import { writeSampleResolvers } from "./sample-resolver.ts";
-import { writeSampleRoom } from "./sample-room.ts";
+import { writeSampleManifest, writeSampleRoom } from "./sample-room.ts";
+import { writeSampleShare } from "./sample-share.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
 export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
@@ -59,6 +61,9 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleNotes(folder);
   await writeSampleResolvers(folder);
   writeSampleRoom(folder);
+  writeSampleManifest(folder);
+  await writeSampleShare(folder);
+  await writeSampleFullQueue(folder);
   await writeKilledStore(folder);
   writeSampleOffice(folder);
   await writeSampleDevices(folder);
