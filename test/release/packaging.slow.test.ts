@@ -1,7 +1,7 @@
 /** The scripts that choose the packaged Node and write the apt repository, with tiny packages. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -152,6 +152,16 @@ test(
       filesIn(join(folder, "patches")).map((name) => name.replaceAll(/frond_|_amd64.zst/g, ""));
     await publish(["1", "2"]);
     deepEqual(patches(), ["1_to_2"]);
+    // The updaters of earlier releases read this field, so version 1 must keep its form.
+    const index = readFileSync(join(folder, "dists/stable/main/binary-amd64/Packages"), "utf8");
+    const base = /^Filename: (.*_1_amd64.deb)$/m.exec(index)?.[1] ?? "";
+    const patch = "patches/frond_1_to_2_amd64.zst";
+    const bytesOf = (path: string) => readFileSync(join(folder, path));
+    const sumOf = (path: string) => createHash("sha256").update(bytesOf(path)).digest("hex");
+    deepEqual(index.match(/^Frond-Patches:.*(\n .*)*/gm)?.toSorted(), [
+      "Frond-Patches: 1",
+      `Frond-Patches: 1\n ${sumOf(base)} ${sumOf(patch)} ${bytesOf(patch).length} ${patch}`,
+    ]);
     writeFileSync(join(folder, "patches/notes"), "");
     await publish(["7", "8", "9", "10", "10~rc1"]);
     deepEqual(patches().toSorted(), [

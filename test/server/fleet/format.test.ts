@@ -3,6 +3,8 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { json } from "../../../src/core/index.ts";
+import { STATUS } from "../../../src/fleet/contract/status.ts";
 import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/delivery.ts";
 import { EarlierPostponements } from "../../../src/fleet/device/full-queue/earlier-postponements.ts";
 import { CommandQueue } from "../../../src/fleet/device/queue.ts";
@@ -143,6 +145,14 @@ test("the note of postponed commands is read in version 1, without those whose d
     [read(1, 1.8e12), read(1, 1.8e12 + 550_000), read(1, 0), read(2, 1.8e12)],
     [[7, 9], [9], [7, 9], []],
   );
+});
+
+test("a status of version 1 marks the store of a stand-in queue", () => {
+  const marks = [',"stand_in":true', ""].map((member) => {
+    const read = json.readStruct(`{"version":1,"store":{"id":"a"${member}}}`, STATUS);
+    return read.ok ? read.value.store?.stand_in === true : null;
+  });
+  deepEqual(marks, [true, false]);
 });
 
 test("the note of a missed receipt is read in version 1, and ignored in a later one", async () => {

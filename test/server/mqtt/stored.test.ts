@@ -7,6 +7,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { consumersOf, parseRecord } from "../../../src/mqtt/store/session-record.ts";
 import { slowTest } from "../../support/slow.ts";
 import { dialPlain } from "../peers.ts";
 import { start, bytes, Client, connectPacket, PUBCOMP, PUBREL, u16 } from "./client.ts";
@@ -35,6 +36,12 @@ function folder(t: TestContext): string {
   t.after(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }
+
+test("a filter of format version 1 may name its group's consumers", () => {
+  const shared = `{"filter":"$share/crew/jobs/#","options":1,"id":0,"since":0,"consumers":["share_a1","other.>","share_B2"]}`;
+  const { filters } = parseRecord(Buffer.from(RECORD.replace("}]", `},${shared}]`)));
+  assert.deepEqual(filters.map(consumersOf), [[], ["share_a1", "share_B2"]]);
+});
 
 test("a session and a held message of format version 1 are restored", async (t) => {
   const client = await Client.connect(await withRecord(t, RECORD), {
