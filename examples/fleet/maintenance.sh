@@ -336,6 +336,9 @@ esac
 #|links_up() {
 #|  timeout 30 frond links --json -c /etc/frond/server.conf | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
 #|}
+#|unopened_stores() {
+#|  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep '"error": "its folder could not be opened' | wc -l
+#|}
 #|passes() {
 #|  [ "$(env -u NATS_URL timeout --kill-after 10 120 sh "$1/main.sh" "$2" 2>/dev/null </dev/null)" = ok ]
 #|}
@@ -363,9 +366,9 @@ esac
 #|  done
 #|  TMPDIR=$saved dpkg-deb -Zgzip -z1 --build root partial.deb >/dev/null || exit
 #|  rm -r root
-#|  links_up >links || exit
+#|  links_up >links && unopened_stores >unopened || exit
 #|  [ -s links ] || echo "without a monitoring port, the update checks only that the server starts"
-#|  sync partial.deb links && mv partial.deb frond.deb && sync . ..
+#|  sync partial.deb links unopened && mv partial.deb frond.deb && sync . ..
 #|)
 #|prepare_rollback() {
 #|  rm -f $saved/failures $saved/linked
@@ -431,6 +434,8 @@ esac
 #|    echo "has a broken updater"
 #|  elif ! await_link >&2; then
 #|    echo "has no link to the hub"
+#|  elif [ -s $saved/links ] && [ -s $saved/unopened ] && [ "$(unopened_stores)" -gt "$(cat $saved/unopened)" ]; then
+#|    echo "cannot open a spool or command queue"
 #|  elif [ -e $saved/probed ] && ! await_answer $successor; then
 #|    echo "does not answer maintenance requests"
 #|  fi

@@ -4,9 +4,17 @@
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { folderName } from "../../src/storage/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start, until } from "../server/peers.ts";
 import { reservePorts } from "../support/ports.ts";
@@ -19,10 +27,10 @@ const WITH_DPKG = {
 };
 
 /** What `frond links --json` prints for a link that is up or down. */
-async function linksReport(t: TestContext, isUp: boolean): Promise<string> {
+async function linksReport(t: TestContext, isUp: boolean, remote = {}): Promise<string> {
   const { server: hub } = await start(t, { leafnodes: { port: -1 } });
   const url = isUp ? hub.leafUrl : `nats://127.0.0.1:${(await reservePorts(1))[0]}`;
-  const { server } = await start(t, { httpPort: -1, leafnodes: { remotes: [{ url }] } });
+  const { server } = await start(t, { httpPort: -1, leafnodes: { remotes: [{ url, ...remote }] } });
   if (isUp) await until("the link", () => server.remotes.list()[0]?.state === "up");
   return (await new Desk(t).run(["links", "--json", "-s", server.monitoringUrl])).out;
 }
@@ -126,6 +134,21 @@ test(
     );
   },
 );
+
+test("an update that cannot open the command queue is undone", WITH_DPKG, async (t) => {
+  const dir = directory();
+  mkdirSync(join(dir, folderName("pump")));
+  symlinkSync("commands", join(dir, folderName("pump"), "commands"));
+  const unopened = await linksReport(t, true, { fleet: { name: "pump", dir } });
+  const device = new Device(await linksReport(t, true));
+  device.offer(2, unopened);
+  match((await device.run()).out, /frond 2 cannot open a spool or command queue: reinstalling 1/);
+  // A fault that the previous version had too says nothing about the new one.
+  const damaged = new Device(unopened);
+  damaged.offer(2, unopened);
+  equal((await damaged.run()).code, 0);
+  deepEqual([device.starts, damaged.starts], ["121", "12"]);
+});
 
 test("the unit's next start finishes an interrupted update", WITH_DPKG, async () => {
   const device = new Device();

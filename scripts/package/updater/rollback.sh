@@ -11,6 +11,11 @@ links_up() {
   timeout 30 frond links --json -c /etc/frond/server.conf | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
 }
 
+# Prints how many spools and command queues the server could not open. It starts and links without them.
+unopened_stores() {
+  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep '"error": "its folder could not be opened' | wc -l
+}
+
 # Succeeds if the updater in the folder $1 passes the test $2.
 # Only the unit has NATS_URL, and a test after a reboot must use the same login as the one before the update.
 passes() {
@@ -47,9 +52,9 @@ save_package() (
   # dpkg-deb writes a temporary copy, and /tmp may be small.
   TMPDIR=$saved dpkg-deb -Zgzip -z1 --build root partial.deb >/dev/null || exit
   rm -r root
-  links_up >links || exit
+  links_up >links && unopened_stores >unopened || exit
   [ -s links ] || echo "without a monitoring port, the update checks only that the server starts"
-  sync partial.deb links && mv partial.deb frond.deb && sync . ..
+  sync partial.deb links unopened && mv partial.deb frond.deb && sync . ..
 )
 
 prepare_rollback() {
@@ -133,6 +138,8 @@ find_fault() {
     echo "has a broken updater"
   elif ! await_link >&2; then
     echo "has no link to the hub"
+  elif [ -s $saved/links ] && [ -s $saved/unopened ] && [ "$(unopened_stores)" -gt "$(cat $saved/unopened)" ]; then
+    echo "cannot open a spool or command queue"
   elif [ -e $saved/probed ] && ! await_answer $successor; then
     echo "does not answer maintenance requests"
   fi

@@ -12,6 +12,7 @@ export class StandInDisk extends MemoryDisk {
   constructor(describe: Disk["describe"], cause: unknown) {
     super();
     this.#describe = describe;
+    // The package's updater looks for this text in `/linkz`.
     this.error = new StorageError("io", `its folder could not be opened: ${messageOf(cause)}`);
   }
 
