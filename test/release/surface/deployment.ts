@@ -21,6 +21,8 @@ async function packageNames(): Promise<string[]> {
     const path = header.name.replace(/^\.|\/$/g, "");
     // The manual's pages may be renamed.
     if (path === "" || (path.startsWith("/usr/share/") && !path.endsWith("frond/docs"))) return [];
+    // Only its entry point is called from outside the updater.
+    if (/\/updater\/(?!main\.sh$)/.test(path)) return [];
     if (!/\.(service|conf)$/.test(path)) return path;
     const text = Buffer.from(data ?? [])
       .toString()
