@@ -211,8 +211,8 @@ test("the prediction warns about a spool that the start cannot open", async (t) 
   await server.stop();
   for (const path of [segmentIn(site.folder), site.folder]) {
     const repair = fail(t, path, LOST_INODE);
-    const { failure, warnings } = predictSpoolStart(options, "");
-    deepEqual([failure, warnings.map((text) => text.startsWith(site.folder))], [null, [true]]);
+    const { failure, faults = [] } = predictSpoolStart(options, "");
+    deepEqual([failure, faults.map((text) => text.startsWith(site.folder))], [null, [true]]);
     repair();
   }
 });

@@ -12,6 +12,8 @@ import { type Change, snapshotOf, Survey } from "./survey.ts";
 export interface SpoolPrediction {
   /** Why a start by this user would fail, or null. A directory that is in use is not noticed. */
   readonly failure: string | null;
+  /** The spools that a start would go on without. */
+  readonly faults?: readonly string[];
   /** The folders that a start would move or rename, and those of servers that share the file. */
   readonly notices: readonly string[];
   /** The backlogs that would stay unsent. */
@@ -43,7 +45,7 @@ export function predictSpoolStart(
     const texts = (wantedLevel: string): string[] =>
       survey.remarks.flatMap(({ level, text }) => (level === wantedLevel ? text : []));
     const notices = [...survey.changes.map(describe), ...texts("notice")];
-    return { failure: null, notices, warnings: [...faults, ...texts("warn")] };
+    return { failure: null, faults, notices, warnings: texts("warn") };
   } catch (error) {
     return failed(messageOf(error));
   }
@@ -68,7 +70,7 @@ function checkDirectory(directory: string): void {
   }
 }
 
-/** Returns a warning for each spool with an item fault. Throws if one is forbidden, or has a newer format. */
+/** Returns a text for each spool with an item fault. Throws if one is forbidden, or has a newer format. */
 function readSpools(survey: Survey, directory: string): string[] {
   const faults = survey.unreadIn(directory);
   const owned = [

@@ -40,12 +40,14 @@ async function predict(exam: Examination, file: string, unit: Unit | null): Prom
   const areUsable = [...spools].map((folder) => checkFolder(exam, at, folder, unit));
   if (spools.size > 0 && areUsable.every(Boolean)) {
     const serverName = options.serverName ?? (exam.defaultName || null);
-    const { failure, notices, warnings } = predictSpoolStart(
-      { ...options, serverName },
-      file,
-      exam.defaultName,
-    );
+    const {
+      failure,
+      faults = [],
+      notices,
+      warnings,
+    } = predictSpoolStart({ ...options, serverName }, file, exam.defaultName);
     if (failure !== null) exam.add("error", at, [failure, NO_START, ""]);
+    for (const text of faults) exam.add("error", at, [text, "", ""]);
     for (const text of warnings) exam.add("warning", at, [text, "", ""]);
     for (const text of notices) exam.add("note", at, [text, "", ""]);
   }
