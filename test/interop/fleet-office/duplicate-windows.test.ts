@@ -59,14 +59,12 @@ for (const kind of [frondServer, natsServer, natsServer210]) {
   );
 }
 
-test("a week's window needs 7 GB at 100 readings a second, and a day's stays below the warning", async () => {
+test("a week's window needs 7 GB at 100 readings a second, and a day's stays below the warning", () => {
   const streams = [DAY, 7 * DAY].map((window) => ({
     config: { name: "R", retention: "limits", duplicate_window: window },
     state: { first_seq: 1_000_000, last_seq: 1_360_000, first_ts: "2026-01-01T00:00:00Z" },
     ts: "2026-01-01T01:00:00Z",
   }));
-  const call = (_: string, { offset }: { offset: number }) =>
-    Promise.resolve({ total: 2, streams: [streams[offset]] });
-  const problems = await windowProblems({ call } as never);
+  const problems = windowProblems(streams as never);
   match(problems.map(({ text }) => text).join("\n"), /^.*\(168h.*need 7\.0 GB.*$/);
 });
