@@ -337,7 +337,7 @@ esac
 #|  timeout 30 frond links --json -c /etc/frond/server.conf | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
 #|}
 #|unopened_stores() {
-#|  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep '"error": "its folder could not be opened' | wc -l
+#|  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep -c '"error": "its folder could not be opened' || true
 #|}
 #|passes() {
 #|  [ "$(env -u NATS_URL timeout --kill-after 10 120 sh "$1/main.sh" "$2" 2>/dev/null </dev/null)" = ok ]

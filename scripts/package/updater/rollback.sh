@@ -13,7 +13,7 @@ links_up() {
 
 # Prints how many spools and command queues the server could not open. It starts and links without them.
 unopened_stores() {
-  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep '"error": "its folder could not be opened' | wc -l
+  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep -c '"error": "its folder could not be opened' || true
 }
 
 # Succeeds if the updater in the folder $1 passes the test $2.
