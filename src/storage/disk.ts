@@ -75,6 +75,21 @@ export function onDiskFailure<T>(error: unknown, result: T): T {
 export type Completion = (error: StorageError | null) => void;
 export type ReadCompletion = (error: StorageError | null, count: number) => void;
 
+/** Starts an operation on a file that the log can do without. An exception fails it, so that nothing waits forever. */
+export function startOrFail(start: (done: Completion) => void, done: Completion): void {
+  const operation = { hasCompleted: false };
+  try {
+    start((error) => {
+      operation.hasCompleted = true;
+      done(error);
+    });
+  } catch (error) {
+    // The exception is then that of `done`.
+    if (operation.hasCompleted) throw error;
+    done(internalFailure(error));
+  }
+}
+
 /**
  * A tree of files. Paths are relative to its root and separated by `/`.
  *

@@ -7,6 +7,7 @@ export {
   isItemFault,
   onDiskFailure,
   SetupError,
+  startOrFail,
   StorageError,
   type Completion,
   type Disk,
@@ -15,7 +16,6 @@ export {
   UnopenedFile,
 } from "./disk.ts";
 export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts";
-export { guardedDisk } from "./guarded-disk.ts";
 export { Log } from "./log.ts";
 export { DATES_NOTE, EARLIEST_DATE, LogClock, type DatedRecords } from "./log-clock.ts";
 export type { LogIndex } from "./log-index.ts";

@@ -7,7 +7,6 @@ import {
   type StorageError,
   type StorageHost,
 } from "./disk.ts";
-import { guardedDisk } from "./guarded-disk.ts";
 import { LogIndex } from "./log-index.ts";
 import { LossLines } from "./losses/loss-lines.ts";
 import type { Cipher, Codec } from "./pack.ts";
@@ -118,7 +117,7 @@ export class LogState {
 
   constructor(options: LogOptions) {
     this.options = options;
-    this.disk = guardedDisk(options.disk);
+    this.disk = options.disk;
     this.host = options.host;
     this.codec = { compression: options.compression ?? null, cipher: options.cipher ?? null };
     this.segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;

@@ -11,7 +11,7 @@
 import { utf8Bytes } from "../core/index.ts";
 import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
-import { type Completion, onDiskFailure, onHintFailure } from "./disk.ts";
+import { type Completion, onDiskFailure, onHintFailure, startOrFail } from "./disk.ts";
 import { type LogOptions, LogState } from "./log-state.ts";
 import { SECTOR_BYTES } from "./read/sectors.ts";
 import { eachRange, type Range } from "./removals.ts";
@@ -152,7 +152,7 @@ export class Mark {
     const syncBackup = (): void => {
       if (this.#isBackupSynced) return;
       this.#isBackupSynced = true;
-      this.#state.disk.sync(this.#state.pathOf(MARK_FILE), ignore);
+      startOrFail((done) => this.#state.disk.sync(this.#state.pathOf(MARK_FILE), done), ignore);
     };
     this.update(seq, false, syncBackup, mayLag ? Infinity : 0);
   }
@@ -187,7 +187,9 @@ export class Mark {
     view.setUint32(24, extent[2], true);
     view.setInt32(28, xxh32(view, 0, 28, 0), true);
     this.isWriting = true;
-    state.disk.write(state.pathOf(MARK_FILE), 0, bytes, (error) => {
+    const write = (ended: Completion): void =>
+      state.disk.write(state.pathOf(MARK_FILE), 0, bytes, ended);
+    startOrFail(write, (error) => {
       this.isWriting = false;
       for (const waiter of this.#waiters.splice(0)) state.host.after(0, waiter);
       if (error !== null) return done(error);

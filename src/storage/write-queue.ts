@@ -8,7 +8,6 @@ import {
   type Disk,
   type StorageHost,
 } from "./disk.ts";
-import { guardedDisk } from "./guarded-disk.ts";
 import type { Segment } from "./segment.ts";
 import { internalErrorText } from "../core/runtime/guard.ts";
 
@@ -232,7 +231,7 @@ export class WriteQueue {
       this.#isWriting = true;
       const { segment, position, data } = chunk;
       try {
-        guardedDisk(this.#options.disk).write(segment.path, position, data.written(), this.#wrote);
+        this.#options.disk.write(segment.path, position, data.written(), this.#wrote);
       } catch (thrown) {
         this.#abort("write", thrown);
       }
@@ -366,7 +365,7 @@ export class WriteQueue {
   }
 
   #syncFiles(segments: Segment[], withFolder: boolean, done: Completion): void {
-    const [disk, { folder }] = [guardedDisk(this.#options.disk), this.#options];
+    const { disk, folder } = this.#options;
     if (disk.isVolatile) return done(null);
     const path = segments.shift()?.path;
     if (path === undefined) return withFolder ? disk.syncFolder(folder, done) : done(null);

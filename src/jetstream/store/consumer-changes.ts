@@ -11,6 +11,7 @@ import {
   type LogOptions,
   RecordView,
   runSteps,
+  startOrFail,
   type Steps,
   type StorageError,
   textOf,
@@ -193,7 +194,10 @@ export class ConsumerChanges {
       this.#isUnusable = true;
       this.#place.host.log("warn", `Cannot read ${LABEL}: ${messageOf(error)}`);
       // At a later start, its changes would replace newer ones.
-      this.#place.disk.remove(this.#place.folder, () => {});
+      startOrFail(
+        (done) => this.#place.disk.remove(this.#place.folder, done),
+        () => {},
+      );
       return null;
     }
     const { index } = this.#log;

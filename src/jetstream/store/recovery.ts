@@ -1,6 +1,12 @@
 /** Opens the stored streams or consumers of a folder. No exception of one of them reaches the others. */
 import { messageOf } from "../../core/index.ts";
-import { folderName, isFolderName, isUntried, nameOfFolder } from "../../storage/index.ts";
+import {
+  folderName,
+  isFolderName,
+  isUntried,
+  nameOfFolder,
+  startOrFail,
+} from "../../storage/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import { discardFolder, type FolderContext, listFolder } from "./folders.ts";
 import type { Recovered } from "./message-store.ts";
@@ -29,7 +35,10 @@ export function recoverAssets<Store extends StoredAsset>(
   return [...entries].flatMap((entry) => {
     const path = `${parent}/${entry}`;
     if (entry.startsWith(TRASH_PREFIX) && context.consumerChanges?.needs(path) !== true)
-      disk.remove(path, () => {});
+      startOrFail(
+        (done) => disk.remove(path, done),
+        () => {},
+      );
     return (isFolderName(entry) ? recoverAsset(shelf, entry, false) : null) ?? [];
   });
 }

@@ -9,7 +9,6 @@ import {
 import {
   Copier,
   folderName,
-  guardedDisk,
   isFolderName,
   MemoryDisk,
   nameOfFolder,
@@ -52,9 +51,8 @@ export class StreamCatalog implements StreamStorage {
   #whenIdle: (() => void)[] = [];
 
   constructor(options: CatalogOptions) {
-    const { host, cipher = null } = options;
-    const disk = options.disk ? guardedDisk(options.disk) : null;
-    this.#options = { ...options, disk };
+    const { host, disk, cipher = null } = options;
+    this.#options = options;
     this.#context = {
       host,
       syncInterval: options.syncInterval ?? 120_000,

@@ -4,7 +4,13 @@
  */
 import { NO_BYTES, viewOf } from "../bytes.ts";
 import { xxh32 } from "../checksum.ts";
-import { type Completion, onDiskFailure, onHintFailure, type StorageError } from "../disk.ts";
+import {
+  type Completion,
+  onDiskFailure,
+  onHintFailure,
+  startOrFail,
+  type StorageError,
+} from "../disk.ts";
 import type { LogState } from "../log-state.ts";
 import { LENGTH, OFFSET, type Segment } from "../segment.ts";
 import type { TableCache } from "./table-cache.ts";
@@ -174,6 +180,7 @@ export class TableFile implements TableShape {
     if (this.#waiters !== null) return void this.#waiters.push(done);
     const waiters = (this.#waiters = [done]);
     const parts = this.#replaced ?? new Map([[0, this.#image as Uint8Array]]);
+    const { disk } = this.#state;
     let left = parts.size;
     let failure: StorageError | null = null;
     const wrote: Completion = (error) => {
@@ -188,7 +195,10 @@ export class TableFile implements TableShape {
       for (const waiter of waiters) waiter(failure);
     };
     for (const [page, bytes] of parts)
-      this.#state.disk.write(this.path, page * this.pageBytes, bytes, wrote, mayBlock);
+      startOrFail(
+        (ended) => disk.write(this.path, page * this.pageBytes, bytes, ended, mayBlock),
+        wrote,
+      );
   }
 
   get #rowBytes(): number {

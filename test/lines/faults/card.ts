@@ -4,6 +4,7 @@
  */
 import { clock } from "../virtual-time.ts";
 
+const { guarded, loggingRequester } = await import("../../../src/core/runtime/guard.ts");
 const { NodeDisk } = await import("../../../src/storage/node/index.ts");
 const { UnopenedFile, readFile, SimulatedDisk, StorageError } =
   await import("../../../src/storage/index.ts");
@@ -85,9 +86,17 @@ export class Card {
   }
 }
 
+/** Like a real disk, it keeps the exception of a completion from ending the process. */
 function newDisk(): InstanceType<typeof SimulatedDisk> {
   const after = (delay: number, task: () => void) => {
-    const alarm = clock.after(delay, task);
+    const alarm = clock.after(
+      delay,
+      guarded(
+        loggingRequester(() => {}),
+        "a disk operation",
+        task,
+      ),
+    );
     return () => clock.cancel(alarm);
   };
   return new SimulatedDisk({
