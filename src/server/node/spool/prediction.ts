@@ -12,7 +12,7 @@ import { type Change, snapshotOf, Survey } from "./survey.ts";
 export interface SpoolPrediction {
   /** Why a start by this user would fail, or null. A directory that is in use is not noticed. */
   readonly failure: string | null;
-  /** The spools that a start would go on without. */
+  /** The spools that a start would go on without, if there are any. */
   readonly faults?: readonly string[];
   /** The folders that a start would move or rename, and those of servers that share the file. */
   readonly notices: readonly string[];
@@ -45,7 +45,12 @@ export function predictSpoolStart(
     const texts = (wantedLevel: string): string[] =>
       survey.remarks.flatMap(({ level, text }) => (level === wantedLevel ? text : []));
     const notices = [...survey.changes.map(describe), ...texts("notice")];
-    return { failure: null, faults, notices, warnings: texts("warn") };
+    return {
+      failure: null,
+      notices,
+      warnings: texts("warn"),
+      ...(faults.length > 0 && { faults }),
+    };
   } catch (error) {
     return failed(messageOf(error));
   }
