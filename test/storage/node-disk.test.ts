@@ -182,13 +182,13 @@ slowTest("a disk stays within its share of a low limit on open files", async (t)
   const program = `import(${module}).then(async (m) => {
     const disk = await m.openNodeDisk(process.argv[1]);
     const write = (i) => new Promise((done) => disk.write("f" + i, 0, Buffer.from("x"), done));
-    const errors = await Promise.all(Array.from({ length: 300 }, (_, i) => write(i)));
-    for (let i = 0; i < 40; i++) fs.openSync(process.execPath);
+    const errors = await Promise.all(Array.from({ length: 1200 }, (_, i) => write(i)));
+    for (let i = 0; i < 160; i++) fs.openSync(process.execPath);
     console.log(errors.filter(Boolean).length);
   })`;
   const command = [
     "-c",
-    'ulimit -n 128; exec "$@"',
+    'ulimit -n 512; exec "$@"',
     "sh",
     process.execPath,
     "-e",
