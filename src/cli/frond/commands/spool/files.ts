@@ -106,11 +106,18 @@ export class StoredSpool {
   }
 }
 
-export function findSpools(dir: string | undefined, { config, peer = "" }: Place): StoredSpool[] {
+export interface FoundSpools {
+  readonly spools: readonly StoredSpool[];
+  /** The folders whose peer cannot be read. */
+  readonly unreadable: readonly string[];
+}
+
+export function findSpools(dir: string | undefined, { config, peer = "" }: Place): FoundSpools {
+  const unreadable: string[] = [];
   const given = dir === undefined ? null : resolve(dir);
   const only = given !== null && isFolderName(basename(given)) ? basename(given) : null;
   const directories = given === null ? configured(config) : [only ? dirname(given) : given];
-  return directories
+  const spools = directories
     .flatMap((directory) => {
       if (!existsSync(directory)) {
         const hint = "name the spool's dir, or the server's configuration with -c";
@@ -120,11 +127,14 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
         .filter(({ folder }) => only === null || folder === only)
         .flatMap((entry) => {
           if (entry.fault === undefined) return new StoredSpool(directory, entry);
-          warnUnreadable(join(directory, entry.folder), entry.fault);
+          const path = join(directory, entry.folder);
+          warnUnreadable(path, entry.fault);
+          unreadable.push(path);
           return [];
         });
     })
     .filter((spool) => ` ${spool.peer},`.includes(peer === "" ? "" : ` ${peer},`));
+  return { spools, unreadable };
 }
 
 function configured(file: string | undefined): string[] {

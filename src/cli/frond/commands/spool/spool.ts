@@ -5,7 +5,7 @@ import type { SpooledMessage } from "../../../../spool/index.ts";
 import { CliError } from "../../errors.ts";
 import { countOf } from "../../flags.ts";
 import { bytes, commas, outLine, renderTable, toJson } from "../../text/output.ts";
-import type { Place, StoredSpool } from "./files.ts";
+import type { FoundSpools, Place } from "./files.ts";
 
 interface Flags extends Place {
   readonly json?: boolean;
@@ -37,7 +37,7 @@ export function addSpool(program: Command): void {
 }
 
 /** The import is dynamic, so that other verbs do not load the storage. */
-async function find(dir: string | undefined, flags: Flags): Promise<StoredSpool[]> {
+async function find(dir: string | undefined, flags: Flags): Promise<FoundSpools> {
   if (!isValidSubject(utf8ToLatin1(flags.subject ?? ">"))) {
     throw new CliError(`"${flags.subject}" is not a valid subject`);
   }
@@ -47,7 +47,7 @@ async function find(dir: string | undefined, flags: Flags): Promise<StoredSpool[
 const age = (millis: number): string => formatDuration(Math.floor(millis / 1000) * 1000);
 
 async function list(dir: string | undefined, flags: Flags): Promise<void> {
-  const spools = (await find(dir, flags)).flatMap((spool) => {
+  const spools = (await find(dir, flags)).spools.flatMap((spool) => {
     const queue = spool.readOrWarn();
     if (queue === null) return [];
     const { peer, account, path } = spool;
@@ -69,7 +69,7 @@ async function list(dir: string | undefined, flags: Flags): Promise<void> {
 }
 
 async function peek(dir: string | undefined, flags: Flags): Promise<void> {
-  const found = (await find(dir, flags)).flatMap((spool) =>
+  const found = (await find(dir, flags)).spools.flatMap((spool) =>
     (spool.readOrWarn()?.peek(flags.count ?? 10, flags.subject) ?? []).map((message) => ({
       peer: spool.peer,
       message,
@@ -97,11 +97,17 @@ function messageJson({ peer, message }: { peer: string; message: SpooledMessage 
 }
 
 async function purge(dir: string | undefined, flags: Flags & { force?: boolean }): Promise<void> {
-  const spools = await find(dir, flags);
+  const { spools, unreadable } = await find(dir, flags);
   if (spools.length === 0) throw new CliError("no spools found");
   if (spools.length > 1 && flags.force !== true) {
     const peers = spools.map(({ peer }) => peer).join("; ");
     throw new CliError(`found spools for ${peers}: choose one with --peer, or all with --force`);
+  }
+  if (unreadable.length > 0 && !flags.peer && flags.force !== true) {
+    throw new CliError(
+      `found the spool for ${spools[0]?.peer} and the unreadable ${unreadable.join("; ")}: ` +
+        "choose the first with --peer, or delete the unreadable folder",
+    );
   }
   const results = [];
   for (const spool of spools) {
