@@ -4,6 +4,7 @@ import {
   encodeBase64,
   finish,
   gather,
+  isTextSubset,
   type JsonObject,
   type Latin1,
   latin1Bytes,
@@ -206,12 +207,16 @@ function* names(call: ApiCall): Task<JsonObject> {
   const { offset, subject } = call.decodeOptional(LIST_REQUEST);
   // After any other error, a spool assumes that no stream stores the subject.
   if (subject !== "" && call.account().unlisted !== null) throw apiError("clusterNotAvail");
-  const all = (yield* matchingStreams(call, subject)).map((stream) => stream.name);
+  const online = yield* matchingStreams(call, subject);
+  const all = online.map((stream) => stream.name);
+  const isServed = (text: string): boolean =>
+    online.some(({ config }) => config.subjects.some((own) => isTextSubset(text, own)));
+  // Clients need a single name, so a stream that has taken over the subjects is named alone.
+  const isMissed = (own: string): boolean =>
+    textsCollide(own, subject) && !isServed(subject) && !isServed(own);
   // A spool that found no stream would let a subscriber confirm the messages of an offline one.
-  const isUnserved = all.length === 0;
   for (const [name, { subjects }] of call.account().offline)
-    if (subject === "" || (subjects?.some((own) => textsCollide(own, subject)) ?? isUnserved))
-      all.push(name);
+    if (subject === "" || (subjects?.some(isMissed) ?? online.length === 0)) all.push(name);
   const { items, ...paging } = page(yield* sorted(all, compareNames), offset, NAMES_PAGE_SIZE);
   return { ...paging, streams: items.length === 0 ? null : items };
 }

@@ -230,6 +230,16 @@ test("a lookup by subject names an offline stream that may store it", (t) => {
   deepEqual(["s.a", "z", "other", ">"].map(names), [["S"], ["Z"], ["S"], ["Z"]]);
 });
 
+test("a lookup by subject names only the stream that has replaced an offline one", (t) => {
+  const h = filled();
+  const { subjects } = h.api("STREAM.INFO.S").config;
+  loseInode(t, h, (path) => path.startsWith(`${FOLDER}/consumers`));
+  h.restart();
+  equal(h.api("STREAM.CREATE.NEW", { name: "NEW", subjects }).did_create, true);
+  const names = (subject?: string) => h.api("STREAM.NAMES", { subject }).streams;
+  deepEqual(["s.a", ">", undefined].map(names), [["NEW"], ["NEW", "Z"], ["NEW", "S", "Z"]]);
+});
+
 test("an unreadable stream is offline under a name that its folder holds only in part", (t) => {
   const name = "N".repeat(100);
   const h = new Harness();
