@@ -1,7 +1,7 @@
 /** What the office and a device say about a stream or consumer that the hub cannot open. */
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { rmSync, symlinkSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { messageOf } from "../../src/core/index.ts";
@@ -18,7 +18,12 @@ import { Desk } from "./frond-helpers.ts";
 const CREATES = /fleet (init|add|issue)|add a stream/i;
 
 /** A hub with the devices a and b, which starts again without the files of one stream or consumer. */
-async function hubWithout(t: TestContext, item: string, readings = "READINGS") {
+async function hubWithout(
+  t: TestContext,
+  item: string,
+  readings = "READINGS",
+  subject = "telemetry.>",
+) {
   const publish = ["$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.DIRECT.>"];
   const users = [
     { user: "office", password: "p" },
@@ -37,9 +42,9 @@ async function hubWithout(t: TestContext, item: string, readings = "READINGS") {
   await before.init();
   await before.add(["a", "b"]);
   const { streams, consumers } = await jetstreamManager(nc);
-  await streams.add({ name: readings, subjects: ["telemetry.>"] });
+  await streams.add({ name: readings, subjects: [subject] });
   await consumers.add(readings, { durable_name: "ingest", ack_policy: "explicit" });
-  await nc.request("telemetry.a.level", "1");
+  await nc.request(subject.replace(">", "a.level"), "1");
   const problems = [{ code: "results_not_stored", text: "cannot report results" }];
   if (item === "FLEET_RESULTS")
     await nc.request("fleet.status.a", JSON.stringify({ version: 1, problems }));
@@ -47,8 +52,10 @@ async function hubWithout(t: TestContext, item: string, readings = "READINGS") {
     await nc.request("fleet.status.b", '{"version":1,"problems":[{"code":"not_added"}]}');
   await first.stop();
   const list = Reflect.get(NodeDisk.prototype, "list");
+  // An item such as S/consumers leaves the stream's configuration readable.
+  const damaged = new RegExp(`(^|/)${item.replace(/\/|$/, "-[^/]*$&")}$`);
   t.mock.method(NodeDisk.prototype, "list", function (this: NodeDisk, folder: string) {
-    if (basename(folder).startsWith(`${item}-`)) throw new StorageError("io", "damaged inode");
+    if (damaged.test(folder)) throw new StorageError("io", "damaged inode");
     return list.call(this, folder);
   });
   const { server } = await start(t, options);
@@ -114,6 +121,16 @@ for (const stream of ["READINGS", "TELEMETRY"]) {
   });
 }
 
+test("issuing creates the stream for the readings beside an offline stream of other subjects", async (t) => {
+  const { fleet } = await hubWithout(t, "ORDERS/consumers", "ORDERS", "orders.>");
+  await rejects(fleet.api.stream("ORDERS"), /offline/);
+  const { streams } = await ensureStreams(fleet, { hubs: [] } as never);
+  deepEqual(
+    streams.filter(({ action }) => action === "created").map(({ name }) => name),
+    ["READINGS"],
+  );
+});
+
 const COMMANDS: Record<string, string[][]> = {
   TELEMETRY: [[], ["readings", "a"], ["readings", "a", "--csv"], ["--silent", "1h"]],
   FLEET_COMMANDS: [[], ["init"], ["add", "c"], ["request", "a", "x"], ["result", "x"], ["prune"]],
@@ -132,7 +149,7 @@ for (const [stream, commands] of Object.entries(COMMANDS)) {
   });
 }
 
-slowTest("frond spool ls names a spool that it cannot read, and lists the others", async (t) => {
+slowTest("frond spool names an unreadable spool, and purges no other in its place", async (t) => {
   const dir = directory();
   const remotes = [1, 2].map((port) => ({
     url: `nats://127.0.0.1:${port}`,
@@ -140,9 +157,15 @@ slowTest("frond spool ls names a spool that it cannot read, and lists the others
   }));
   const { server } = await start(t, { leafnodes: { remotes } });
   const [bad = "", good = ""] = server.spools.map(({ path }) => path);
+  const nc = await server.connect();
+  nc.publish("t.a", "kept");
+  await nc.flush();
   await server.stop();
   rmSync(join(bad, "spool.json"));
   symlinkSync("spool.json", join(bad, "spool.json"));
-  const { out, err } = await new Desk(t).run(["spool", "ls", dir]);
+  const desk = new Desk(t);
+  const { out, err } = await desk.run(["spool", "ls", dir]);
   deepEqual([out.includes(good), out.includes(bad), err.includes(bad)], [true, false, true]);
+  match((await desk.run(["spool", "purge", dir])).err, /choose the first with --peer/);
+  match((await desk.run(["spool", "purge", dir, "--peer", "127.0.0.1:2"])).out, /Purged 1 /);
 });

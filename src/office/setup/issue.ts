@@ -113,9 +113,11 @@ export async function ensureStreams(fleet: FleetManager, plan: Plan): Promise<In
   const report = await fleet.init(options);
   // A second stream for the readings would overlap the offline one when that returns.
   const isAbsent = (await fleet.api.stream(READINGS_STREAM).catch(() => null)) === null;
-  const offline = isAbsent ? await offlineReadings(fleet.api) : [];
+  const offline = isAbsent ? await offlineReadings(fleet.api, "telemetry.>") : [];
   for (const { text, remedy } of offline)
-    report.warnings.push(`${text}. ${remedy}. Until then, no stream for the readings is created`);
+    report.warnings.push(
+      `${text}. ${remedy}. Then run this command again, because it has created no stream for the readings`,
+    );
   if (offline.length > 0) return report;
   const readings = await ensureReadings(fleet.api, report.streams[0]?.replicas ?? 1);
   return { ...report, streams: report.streams.concat(readings ?? []) };

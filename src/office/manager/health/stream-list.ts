@@ -64,9 +64,16 @@ export function offlineProblems({ offline }: StreamList): Problem[] {
   });
 }
 
-/** The offline streams that may hold readings. The hub does not tell their subjects. */
-export async function offlineReadings(api: JetStreamApi): Promise<Problem[]> {
+/** The offline streams that may hold readings, or with `subject`, that may store it themselves. */
+export async function offlineReadings(api: JetStreamApi, subject?: string): Promise<Problem[]> {
   const { offline } = await listStreams(api);
-  const others = [...offline].filter(([name]) => !OWN_STREAMS.includes(name));
+  let others = [...offline].filter(([name]) => !OWN_STREAMS.includes(name));
+  if (subject !== undefined && others.length > 0) {
+    const named = await api.call<{ streams: string[] | null }>("STREAM.NAMES", { subject }).then(
+      ({ streams }) => [READINGS_STREAM, ...(streams ?? [])],
+      () => null,
+    );
+    others = others.filter(([name]) => named?.includes(name) ?? true);
+  }
   return offlineProblems({ streams: [], offline: new Map(others) });
 }
