@@ -211,6 +211,17 @@ export function hasLimits({ nats }: WholeJwt, wanted: Limits): boolean {
   return have.length === Object.keys(wanted).length && have.every(([k, v]) => wanted[k] === v);
 }
 
+/** False if each wanted limit is the token's own, or a larger number. */
+export function mayExceed({ nats }: WholeJwt, wanted: Limits): boolean {
+  const have = new Map<string, unknown>(Object.entries(nats["limits"] ?? {}));
+  return Object.entries(wanted).some(([key, limit]) => {
+    const held = have.get(key);
+    // For some limits, 0 means unlimited.
+    if (typeof held !== "number" || typeof limit !== "number" || held <= 0) return held !== limit;
+    return limit !== -1 && limit < held;
+  });
+}
+
 /** The plan's limits as they are signed for an account with these claims. */
 export function signedLimits(limits: Limits, ownerClaims: OwnerClaims | null): Limits {
   const disallow = limits["disallow_bearer"] === true || ownerClaims?.disallowBearer === true;

@@ -1,9 +1,9 @@
 /** A service in the process of the test, with a real hub of either kind and raw clients. */
 import { equal } from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext, type TestOptions } from "node:test";
-import type { NatsConnection } from "@nats-io/transport-node";
+import type { Msg, NatsConnection } from "@nats-io/transport-node";
 import { decodeSeed } from "../../src/auth/index.ts";
 import { startServer } from "../../src/server/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
@@ -98,6 +98,18 @@ export class HubRig {
     }
   }
 
+  /** Restarts the service with a server without an operator, where only `answer` responds. */
+  async replaceHub(subject: string, answer: (message: Msg) => void): Promise<void> {
+    await this.stopService();
+    await this.stopHub();
+    const hub = await startServer({ host: "127.0.0.1", port: this.#port });
+    this.#stopHub = () => hub.stop();
+    const client = await hub.connect();
+    client.subscribe(subject, { callback: (_, message) => answer(message) });
+    await client.flush();
+    await this.startService();
+  }
+
   async stopHub(): Promise<void> {
     await this.#stopHub?.();
     this.#stopHub = null;
@@ -124,6 +136,10 @@ export class HubRig {
     const connection = await connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
     this.#t.after(() => connection.close());
     return connection;
+  }
+
+  hubHolds({ id }: Signer): boolean {
+    return existsSync(join(this.#hubDir, `${id}.jwt`));
   }
 
   tokenFile({ id }: Signer): string {

@@ -124,6 +124,17 @@ for (const kind of ["Frond", "nats-server", "built-in"] satisfies HubKind[]) {
     for (const [tenant, verb] of tenants) equal(await rig.admits(tenant), false, verb);
   });
 
+  slowTest(`${kind}: a deleted account does not return to an emptied hub`, options, async (t) => {
+    const rig = await HubRig.start(t, kind);
+    const [kept, gone] = [new Signer("account", "kept"), new Signer("account", "gone")];
+    for (const tenant of [kept, gone]) await rig.open(tenant);
+    equal((await rig.admin(gone, "delete")).status, 200);
+    await rig.stopHub();
+    await rig.startHub({ isEmpty: true });
+    await rig.published(2);
+    deepEqual([rig.hubHolds(kept), rig.hubHolds(gone)], [true, false]);
+  });
+
   declare(
     `${kind}: a refused push is reported, and the hub keeps its revocations`,
     options,

@@ -265,20 +265,44 @@ export class HubLink {
     const subject = `$SYS.REQ.ACCOUNT.${account}.CLAIMS`;
     // Older servers keep the token that arrives last, and newer ones refuse an outdated one.
     const isCurrent = (): boolean => version === this.#deps.version(account);
+    // For each refusal, whether another server takes the token.
+    const refused: Promise<boolean>[] = [];
     const offer: Servers["offer"] = async (jwt, refusedLater) => {
       if (!isCurrent()) return false;
       const max = hub.connection.info?.max_payload ?? Infinity;
       if (jwt.length > max) return `its ${jwt.length} bytes exceed their max_payload of ${max}`;
-      const later = (answer: string): void => {
+      let settle: ((isTaken: boolean) => void) | undefined;
+      const isTaken = new Promise<boolean>((resolve) => {
+        settle = resolve;
+      });
+      const later = (answer: string | null): void => {
         const verdict = verdictOf(answer);
+        // A cache skips an account that it has not loaded, without checking the token.
+        if (answer === null || (verdict === true && !answer.includes("skipped")))
+          settle?.(answer !== null);
         if (typeof verdict !== "string") return;
         this.#logRefusal(account, `A server refuses the token of ${account}: ${verdict}`);
         refusedLater?.();
       };
-      return verdictOf(await hub.ask(`${subject}.UPDATE`, jwt, ANSWER_WITHIN, later));
+      const first = verdictOf(await hub.ask(`${subject}.UPDATE`, jwt, ANSWER_WITHIN, later));
+      if (typeof first === "string") refused.push(isTaken);
+      return first;
+    };
+    const replace: Servers["replace"] = async (jwt) => {
+      if (await this.#deps.handOver(account, jwt, isCurrent)) return true;
+      let sent: Promise<Verdict> | undefined;
+      const send = (): Promise<Verdict> => (sent ??= offer(jwt));
+      const later = (answer: string | null): void => {
+        if (!answer || sent !== undefined) return;
+        void send().then((verdict) => this.#record(account, resultOf(verdict)));
+      };
+      // A server with a store answers with an empty message if it lacks the account.
+      return (await hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN, later)) === "" || send();
     };
     return {
       offer,
+      replace,
+      disagree: async () => (await Promise.all(refused)).includes(true),
       give: async (jwt) => (await this.#deps.handOver(account, jwt, isCurrent)) || offer(jwt),
       held: () => hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN),
       know: (other) => this.#deps.version(other) !== null && !this.#refusals.has(other),

@@ -20,13 +20,13 @@ export class HubRequests {
 
   /**
    * Resolves with the first answer, or with null if there is no responder or after the timeout.
-   * `later` receives the further answers until the timeout.
+   * `later` receives the further answers until the timeout, and then null.
    */
   ask(
     subject: string,
     payload: string,
     within: Millis,
-    later?: (answer: string) => void,
+    later?: (answer: string | null) => void,
   ): Promise<string | null> {
     if (this.#inbox === "") this.#listen();
     return new Promise((resolve) => {
@@ -39,6 +39,7 @@ export class HubRequests {
         }
         clearTimeout(timer);
         this.#waiting.delete(reply);
+        later?.(null);
       };
       const timer = setTimeout(done, within, null);
       this.#waiting.set(reply, done);
@@ -60,6 +61,7 @@ export class HubRequests {
   }
 }
 
-/** An empty message is the server's "no responders" status. */
+const NO_RESPONDERS = 503;
+
 const textOf = (message: Msg): string | null =>
-  message.data.length === 0 ? null : message.string();
+  message.headers?.code === NO_RESPONDERS ? null : message.string();

@@ -7,13 +7,21 @@
  *    from unknown accounts, because nats-server searches 2 s for each before it applies the limits.
  * 2. If the servers refuse it or it cannot be read, ask which token they hold. If that has other
  *    limits, send its claims with the right ones.
- * 3. If the limits are still wrong, close the account with a token that has no claim of its owner.
+ * 3. If the limits are still too wide, close the account with a token that has no claim of its owner.
  *
+ * An open account skips steps 2 and 3 if another server has taken the refused token. The fault is then
+ * one server's, such as a full disk, and only the healthy servers would apply the older or closed token.
  * The store keeps the owner's claims throughout. All tokens of one change have the same issue date.
  */
 import { DELETED_JWT, decodeWhole, type Crypto } from "../../auth/index.ts";
 import { closedLimits, type Limits } from "../plans/plan.ts";
-import { hasLimits, ownerClaimsOf, signedLimits, type OwnerClaims } from "../posted-token.ts";
+import {
+  hasLimits,
+  mayExceed,
+  ownerClaimsOf,
+  signedLimits,
+  type OwnerClaims,
+} from "../posted-token.ts";
 import { storedClaims, type StoredToken, type TokenFault } from "../stored-token.ts";
 
 /** The servers do not have the account's stored token. */
@@ -49,6 +57,10 @@ export interface Servers {
   give(jwt: string): Promise<Verdict>;
   /** Sends a token, and returns the first verdict. `refusedLater` reports another server's. */
   offer(jwt: string, refusedLater?: () => void): Promise<Verdict>;
+  /** As `give`, but sends nothing if the servers say that they lack the account. */
+  replace(jwt: string): Promise<Verdict>;
+  /** Whether a server has taken a token that another has refused. Waits for the later answers. */
+  disagree(): Promise<boolean>;
   /** The account's token at the servers; null if they have none or do not say. */
   held(): Promise<string | null>;
   /** Whether the service has this other account, and the servers have not refused it. */
@@ -72,7 +84,8 @@ export class TokenDelivery {
   readonly #crypto: Crypto;
   readonly #what: Delivery;
   readonly #servers: Servers;
-  #hasClosed = false;
+  /** Whether the servers hold an open account with other limits, after all steps. */
+  #isOutdated = false;
 
   constructor(crypto: Crypto, what: Delivery, servers: Servers) {
     this.#crypto = crypto;
@@ -82,7 +95,7 @@ export class TokenDelivery {
 
   async run(): Promise<Published> {
     const { token, isClosed } = this.#what;
-    if (token === null) return resultOf(await this.#close());
+    if (token === null) return resultOf(await this.#close("replace"));
     const isUnreadable = "fault" in token;
     const first = isUnreadable ? token.fault : await this.#send(token);
     if (typeof first === "boolean") return first;
@@ -91,14 +104,13 @@ export class TokenDelivery {
     // A refusal to close the account matters more than the fault before it.
     if (isClosed && typeof limited === "string") return resultOf(limited);
     const cause = isUnreadable ? "unreadable" : "refused";
-    const needsRetry = isUnreadable || (this.#hasClosed && !isClosed);
+    const needsRetry = isUnreadable || this.#isOutdated;
     return { reason: first, cause, isLimited: limited === true, needsRetry };
   }
 
   /** Closes the account with a token that has no claim of its owner. */
-  async #close(): Promise<Verdict> {
-    this.#hasClosed = true;
-    const verdict = await this.#servers.give(this.#bare());
+  async #close(how: "give" | "replace" = "give"): Promise<Verdict> {
+    const verdict = await this.#servers[how](this.#bare());
     return typeof verdict === "string" && verdict.endsWith(DELETED_JWT) ? true : verdict;
   }
 
@@ -153,14 +165,18 @@ export class TokenDelivery {
       return typeof verdict === "boolean" ? verdict : this.#close();
     }
     const { expires, notBefore } = claims;
-    const isSame = hasLimits(held.claims, signedLimits(limits, claims));
+    const wanted = signedLimits(limits, claims);
+    const isSame = hasLimits(held.claims, wanted);
     // The servers may have stored a token with dates without applying it.
     if (isSame && notBefore === 0 && expires === 0) return true;
     const jwt = this.#what.sign(claims, limits);
-    const verdict = isBare ? "" : await this.#send({ jwt, issuedAt: 0, expires, notBefore });
+    const isSkipped = isBare || (await this.#servers.disagree());
+    const verdict = isSkipped ? "" : await this.#send({ jwt, issuedAt: 0, expires, notBefore });
     if (typeof verdict === "boolean") return verdict;
-    if (!isSame && (await this.#close()) === false) return false;
-    return verdict;
+    this.#isOutdated = !isSame;
+    if (isSkipped || !mayExceed(held.claims, wanted) || (await this.#servers.disagree()))
+      return verdict;
+    return (await this.#close()) !== false && verdict;
   }
 
   #bare(): string {
