@@ -60,10 +60,10 @@ async function silence(o: Office, hasBatches: boolean): Promise<void> {
 }
 
 async function aroundTheClock(o: Office): Promise<void> {
-  // Two timers share a subject, for three days.
-  const age = (i: number): number => 5 * DAY - 2 * HOUR * (i >> 1) - 1200 * (i % 2);
-  await plant(o, 72, (i) => ["d.freezer", stamped(ago(age(i)), i)]);
-  await plant(o, 72, (i) => [i % 24 < 18 ? "d.day" : "d.night", stamped(ago(age(i)), i)]);
+  // Two timers share a subject, for five days.
+  const age = (i: number): number => 7 * DAY - 2 * HOUR * (i >> 1) - 1200 * (i % 2);
+  await plant(o, 120, (i) => ["d.freezer", stamped(ago(age(i)), i)]);
+  await plant(o, 120, (i) => [i % 24 < 18 ? "d.day" : "d.night", stamped(ago(age(i)), i)]);
   deepEqual((await new SilenceCheck(o.fleet.api).run(["d"])).get("d")?.silent_subjects, [
     "freezer",
   ]);
