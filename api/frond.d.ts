@@ -1709,8 +1709,8 @@ interface EventConnection {
     /** The name of the client, or of the server at the other end of the link. */
     readonly name: string;
     readonly address: string;
-    /** True for a leaf link that only tests a login, as `frond doctor` does. Its end is no outage. */
-    readonly isCheck?: boolean | undefined;
+    /** Set for a leaf link that only tests a login, as `frond doctor` does. Its end is no outage. */
+    readonly purpose?: "check";
 }
 /** A spool, as events and `server.spools` name it. */
 interface EventSpool {

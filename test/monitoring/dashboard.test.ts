@@ -224,8 +224,9 @@ for (const isPageOpen of [true, false])
     await leaf.stop();
     const ended = [];
     for await (const event of events)
-      if (event.type === "link.down" && ended.push(event.connection.isCheck) === 2) break;
-    deepEqual(new Set(ended), new Set([true, undefined]));
+      if (event.type === "link.down" && ended.push(event.connection.purpose === "check") === 2)
+        break;
+    deepEqual(new Set(ended), new Set([true, false]));
     const { rows } = await view(hub, "events");
     const textsOf = (level: string) =>
       rows.filter((row) => row.level === level).map((row) => row.text);

@@ -28,7 +28,7 @@ export class EventLog {
   }
 
   addEvent(event: ServerEvent): void {
-    if (event.type === "link.up" && event.connection.isCheck === true) return;
+    if (event.type === "link.up" && event.connection.purpose === "check") return;
     this.add(event.at, ...describe(event));
   }
 }
@@ -43,7 +43,7 @@ function describe(event: ServerEvent): [Topic, Level, string] {
       return ["link", "up", `${who(event)} came up`];
     case "link.down":
       // After a push, every device checks its login. That must not evict the events of real links.
-      if (event.connection.isCheck === true)
+      if (event.connection.purpose === "check")
         return ["client", "off", `${who(event)} ended: ${event.reason}`];
       return ["link", "down", `${who(event)} went down: ${event.reason}`];
     case "denied": {
@@ -74,8 +74,8 @@ function describe(event: ServerEvent): [Topic, Level, string] {
 }
 
 function who({ connection }: { readonly connection: EventConnection }): string {
-  const { kind, name, id, address, account, isCheck } = connection;
-  if (isCheck === true) return `A login check from ${address} (account ${account})`;
+  const { kind, name, id, address, account, purpose } = connection;
+  if (purpose === "check") return `A login check from ${address} (account ${account})`;
   const label = kind === "leaf" ? `The link to ${name || address}` : `Client ${name || id}`;
   return `${label} (account ${account})`;
 }

@@ -87,7 +87,8 @@ export class Recording {
   *#recallClosed({ closed, now }: MonitorState): Task {
     yield* gather(closed.entries, ({ kind, cid, name, account, ip, stop, reason, isCheck }) => {
       if (stop === null || now - stop > HISTORY) return;
-      const connection = { id: cid, name, account, address: ip, user: "", isCheck };
+      const purpose = isCheck === true && { purpose: "check" as const };
+      const connection = { id: cid, name, account, address: ip, user: "", ...purpose };
       const facts = { at: date(stop), reason: reason ?? "" };
       this.events.addEvent(
         kind === "Leafnode"
