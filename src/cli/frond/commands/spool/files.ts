@@ -35,7 +35,7 @@ function warnUnreadable(path: string, error: unknown): void {
   process.exitCode = 1;
 }
 
-export class StoredSpool {
+class StoredSpool {
   readonly peer: string;
   readonly account: string;
   readonly path: string;
