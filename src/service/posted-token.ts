@@ -216,8 +216,7 @@ export function mayExceed({ nats }: WholeJwt, wanted: Limits): boolean {
   const have = new Map<string, unknown>(Object.entries(nats["limits"] ?? {}));
   return Object.entries(wanted).some(([key, limit]) => {
     const held = have.get(key);
-    // For some limits, 0 means unlimited.
-    if (typeof held !== "number" || typeof limit !== "number" || held <= 0) return held !== limit;
+    if (typeof held !== "number" || typeof limit !== "number" || held < 0) return held !== limit;
     return limit !== -1 && limit < held;
   });
 }

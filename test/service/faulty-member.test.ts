@@ -33,8 +33,8 @@ async function members(t: TestContext, plan: string, updates: string[], lookups 
 }
 
 for (const [what, from, to, updates, conns] of [
-  ["a larger plan that one member refuses", "Single", "Large", [REFUSED, TAKEN], [100]],
-  ["a smaller plan that one member refuses", "Large", "Single", [REFUSED, TAKEN], [1]],
+  ["a larger plan that one member refuses", "Single", "Large", [REFUSED, TAKEN], [100, 100, 100]],
+  ["a smaller plan that one member refuses", "Large", "Single", [REFUSED, TAKEN], [1, 1, 1]],
   ["a larger plan that all refuse", "Single", "Large", [REFUSED], [100, 100]],
   ["a smaller plan that only a cache skips", "Large", "Single", [REFUSED, SKIPPED], [1, 1, 0]],
 ] as const) {
@@ -45,8 +45,8 @@ for (const [what, from, to, updates, conns] of [
   });
 }
 
-slowTest("a deleted account is closed if only a later answer has it", async (t) => {
-  const { rig, tenant, sent } = await members(t, "Large", [TAKEN], ["", "held"]);
+slowTest("a deleted account is closed in a cluster whose running member lacks it", async (t) => {
+  const { rig, tenant, sent } = await members(t, "Large", [TAKEN], [""]);
   equal((await rig.admin(tenant, "delete")).status, 200);
   await rig.stopService();
   await rig.startService();

@@ -98,11 +98,12 @@ export class HubRig {
     }
   }
 
-  /** Restarts the service with a server without an operator, where only `answer` responds. */
+  /** Restarts the service with a cluster member without an operator, where only `answer` responds. */
   async replaceHub(subject: string, answer: (message: Msg) => void): Promise<void> {
     await this.stopService();
     await this.stopHub();
-    const hub = await startServer({ host: "127.0.0.1", port: this.#port });
+    const cluster = { name: "hub", host: "127.0.0.1", port: -1 };
+    const hub = await startServer({ host: "127.0.0.1", port: this.#port, cluster });
     this.#stopHub = () => hub.stop();
     const client = await hub.connect();
     client.subscribe(subject, { callback: (_, message) => answer(message) });

@@ -288,26 +288,27 @@ export class HubLink {
       if (typeof first === "string") refused.push(isTaken);
       return first;
     };
+    const held: Servers["held"] = () => hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN);
     const replace: Servers["replace"] = async (jwt) => {
       if (await this.#deps.handOver(account, jwt, isCurrent)) return true;
-      let sent: Promise<Verdict> | undefined;
-      const send = (): Promise<Verdict> => (sent ??= offer(jwt));
-      const later = (answer: string | null): void => {
-        if (!answer || sent !== undefined) return;
-        void send().then((verdict) => this.#record(account, resultOf(verdict)));
-      };
-      // A server with a store answers with an empty message if it lacks the account.
-      return (await hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN, later)) === "" || send();
+      // A store that lacks the account answers with an empty message. In a cluster, a member that is down may have it.
+      const isSingle = !hub.connection.info?.cluster;
+      return (isSingle && (await held()) === "") || offer(jwt);
     };
     return {
       offer,
       replace,
-      disagree: async () => (await Promise.all(refused)).includes(true),
+      disagree: () => isAnyTrue(refused),
       give: async (jwt) => (await this.#deps.handOver(account, jwt, isCurrent)) || offer(jwt),
-      held: () => hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN),
+      held,
       know: (other) => this.#deps.version(other) !== null && !this.#refusals.has(other),
     };
   }
+}
+
+async function isAnyTrue(results: readonly Promise<boolean>[]): Promise<boolean> {
+  for (const result of results) if (await result) return true;
+  return false;
 }
 
 function verdictOf(answer: string | null): Verdict {

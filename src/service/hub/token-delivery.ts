@@ -9,8 +9,8 @@
  *    limits, send its claims with the right ones.
  * 3. If the limits are still too wide, close the account with a token that has no claim of its owner.
  *
- * An open account skips steps 2 and 3 if another server has taken the refused token. The fault is then
- * one server's, such as a full disk, and only the healthy servers would apply the older or closed token.
+ * If another server takes a refused token, the fault is one server's, such as a full disk. Only the healthy
+ * servers would then apply step 3, so an open account gets its stored token again instead.
  * The store keeps the owner's claims throughout. All tokens of one change have the same issue date.
  */
 import { DELETED_JWT, decodeWhole, type Crypto } from "../../auth/index.ts";
@@ -57,7 +57,7 @@ export interface Servers {
   give(jwt: string): Promise<Verdict>;
   /** Sends a token, and returns the first verdict. `refusedLater` reports another server's. */
   offer(jwt: string, refusedLater?: () => void): Promise<Verdict>;
-  /** As `give`, but sends nothing if the servers say that they lack the account. */
+  /** As `give`, but sends nothing to a single server that lacks the account. */
   replace(jwt: string): Promise<Verdict>;
   /** Whether a server has taken a token that another has refused. Waits for the later answers. */
   disagree(): Promise<boolean>;
@@ -153,7 +153,7 @@ export class TokenDelivery {
 
   /** Steps 2 and 3. Returns true if the account's limits are in force. */
   async #limit(): Promise<Verdict> {
-    const { account, limits, isClosed, operators } = this.#what;
+    const { account, token, limits, isClosed, operators } = this.#what;
     const held = decodeWhole(this.#crypto, (await this.#servers.held()) ?? "");
     const isOwn =
       held.ok && held.claims.subject === account && operators.includes(held.claims.issuer);
@@ -170,13 +170,15 @@ export class TokenDelivery {
     // The servers may have stored a token with dates without applying it.
     if (isSame && notBefore === 0 && expires === 0) return true;
     const jwt = this.#what.sign(claims, limits);
-    const isSkipped = isBare || (await this.#servers.disagree());
-    const verdict = isSkipped ? "" : await this.#send({ jwt, issuedAt: 0, expires, notBefore });
+    const verdict = isBare ? "" : await this.#send({ jwt, issuedAt: 0, expires, notBefore });
     if (typeof verdict === "boolean") return verdict;
-    this.#isOutdated = !isSame;
-    if (isSkipped || !mayExceed(held.claims, wanted) || (await this.#servers.disagree()))
+    if (!isBare && (await this.#servers.disagree())) {
+      if (token !== null && !("fault" in token)) await this.#send(token);
       return verdict;
-    return (await this.#close()) !== false && verdict;
+    }
+    this.#isOutdated = !isSame;
+    if (!isBare && mayExceed(held.claims, wanted) && (await this.#close()) === false) return false;
+    return verdict;
   }
 
   #bare(): string {
