@@ -318,7 +318,10 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     const bytes = bytesOf(downloads(".deb"));
     ok(Math.abs(bytes - size) < CUT_AT / 2, `${bytes} bytes`);
     t.diagnostic(`package: ${size} bytes`);
-    equal(await on(device, "find /var -name '*.deb'"), "/var/cache/frond-update/base.deb");
+    // debootstrap leaves Debian's own packages in apt's cache.
+    const copies =
+      "find /var -name 'frond*.deb' -o -name '*.deb' ! -path '/var/cache/apt/archives/*'";
+    equal(await on(device, copies), "/var/cache/frond-update/base.deb");
   });
 
   test("the next update downloads only a patch", async (t) => {
