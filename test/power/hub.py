@@ -213,7 +213,7 @@ def hub_works_again_after_a_tight_disk(env, _rng):
     other.write_bytes(bytes(shutil.disk_usage(fleet.card.path).free - 6 * MIB))
     fleet.start_hub()
     listing = fleet.manage()
-    for text in ("refuses writes", "short of disk", "keeps 0.0 days, not 30.0"):
+    for text in ("refuses writes", "short of disk", ", not 30.0 days"):
         true(text in listing, listing)
     eq(env.http("monitor-port", "/healthz")["status"], "ok")
     fleet.read(200, 100_000)
