@@ -211,7 +211,7 @@ export function hasLimits({ nats }: WholeJwt, wanted: Limits): boolean {
   return have.length === Object.keys(wanted).length && have.every(([k, v]) => wanted[k] === v);
 }
 
-/** False if each wanted limit is the token's own, or a larger number. */
+/** Whether the token may allow more than `wanted`. A changed flag counts as more. */
 export function mayExceed({ nats }: WholeJwt, wanted: Limits): boolean {
   const have = new Map<string, unknown>(Object.entries(nats["limits"] ?? {}));
   return Object.entries(wanted).some(([key, limit]) => {

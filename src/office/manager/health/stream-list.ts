@@ -64,7 +64,7 @@ export function offlineProblems({ offline }: StreamList): Problem[] {
   });
 }
 
-/** The offline streams that may hold readings, or with `subject`, that may store it themselves. */
+/** The offline streams that may hold readings. `subject` omits those known to store other subjects. */
 export async function offlineReadings(api: JetStreamApi, subject?: string): Promise<Problem[]> {
   const { offline } = await listStreams(api);
   let others = [...offline].filter(([name]) => !OWN_STREAMS.includes(name));
