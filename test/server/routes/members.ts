@@ -38,9 +38,8 @@ export async function member(
 /** Names of the members that a server has all its connections to. */
 export function neighbours({ server }: Member): string[] {
   const { options, cluster } = server.inner.engine;
-  const size = Math.max(1, options.route?.poolSize ?? 1);
   return [...cluster.members]
-    .filter(({ pool }) => pool.filter((link) => link !== null).length === size)
+    .filter((other) => options.route !== null && other.isComplete(options.route))
     .map(({ name }) => name)
     .sort();
 }

@@ -89,12 +89,19 @@ const hashed = (password: string, previous?: string): Cluster => ({
   ...(previous !== undefined && { previousPassword: hashSync(previous, 4) }),
 });
 
+/** Hashes are compared in the background, so a reload ends before its routes have been checked. */
+async function startRotation(one: Member): Promise<void> {
+  await reload(one, hashed("new", "old"));
+  const logins = routeLogins(one.server.inner.engine);
+  await until("the checks", () => logins.every(({ knownPasswords }) => knownPasswords?.size === 2));
+}
+
 test("a rotation whose hashes are salted anew at each step keeps the routes", async (t) => {
   const one = await member(t, "n1", [], { cluster: hashed("old") });
   const two = await member(t, "n2", [{ ...one, route: dialled([one], "old")[0] ?? "" }]);
   await isMesh(one, two);
   const past = closings([one, two]).length;
-  await reload(one, hashed("new", "old"));
+  await startRotation(one);
   await (await traffic([one, two])).end();
   await reload(one, hashed("new"));
   await logged(one.log, /Routes stay open/);
@@ -113,9 +120,7 @@ async function rotating(t: TestContext) {
     return joined;
   };
   const two = await join("n2", "old");
-  await reload(one, hashed("new", "old"));
-  const logins = routeLogins(one.server.inner.engine);
-  await until("the checks", () => logins.every(({ knownPasswords }) => knownPasswords?.size === 2));
+  await startRotation(one);
   return { one, two, join };
 }
 
