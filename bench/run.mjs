@@ -16,6 +16,7 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -336,6 +337,9 @@ async function main() {
 
 // Each measurement that runs at the same time listens for an uncaught error.
 process.setMaxListeners(rows.length);
+// A signal would skip the "exit" listeners, which stop the servers and unmount the loop devices.
+for (const signal of /** @type {const} */ (["SIGHUP", "SIGINT", "SIGTERM"]))
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
 await main();
 // A measurement that failed may have left sockets open.
 process.stdout.write("", () => process.exit());
