@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createServer } from "node:tls";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { OWN_TARGET, pinnedNode } from "../../scripts/newest-node.mjs";
-import { buildExecutables } from "../../scripts/package/executables.mjs";
 import { memory } from "../lib/processes.mjs";
 import { freePort, startServer } from "../lib/servers.mjs";
 import { certificates, tlsBlocks } from "./row.mjs";
@@ -18,11 +18,25 @@ import { summarize } from "../lib/statistics.mjs";
 const CONNECT_TIMEOUT_MS = 30_000;
 const STARTS_PER_ROUND = 5;
 
-/** @type {Promise<string> | undefined} */
-let built;
+const CHECKOUT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Builds `frond-server` and two executables without Frond into a temporary folder. */
-async function build() {
+/** The folders of executables, by source tree. @type {Map<string, Promise<string>>} */
+const built = new Map();
+
+/** With `--against`, the other commit has executables of its own. @param {Side} side */
+function executablesOf({ name, root }) {
+  const tree = name === "before" ? root : CHECKOUT;
+  const folder = built.get(tree) ?? build(tree);
+  built.set(tree, folder);
+  return folder;
+}
+
+/** Builds `frond-server` and two executables without Frond into a temporary folder. @param {string} tree */
+async function build(tree) {
+  /** @type {typeof import("../../scripts/package/executables.mjs")} */
+  const { buildExecutables } = await import(
+    pathToFileURL(join(tree, "scripts/package/executables.mjs")).href
+  );
   const folder = mkdtempSync(join(tmpdir(), "frond-bench-executables-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
   await buildExecutables(process.arch, folder);
@@ -53,15 +67,15 @@ async function build() {
   return folder;
 }
 
-/** Only this checkout runs as an executable. @param {Side} side @param {string} folder */
+/** @param {Side} side @param {string} folder */
 const packaged = (side, folder) =>
-  side.name === "frond" && !side.overridden
+  side.name !== "nats-server" && !side.overridden
     ? { ...side, command: join(folder, "frond-server"), args: [] }
     : side;
 
 /** @param {import("./row.mjs").Context} context */
 async function idleLeaf({ side, start, quick }) {
-  const folder = await (built ??= build());
+  const folder = await executablesOf(side);
   const [hubTls, leafTls] = tlsBlocks();
   const [leafPort, tlsPort] = [await freePort(), await freePort()];
   const httpPort = await freePort();
@@ -96,7 +110,7 @@ async function idleLeaf({ side, start, quick }) {
 
 /** @param {import("./row.mjs").Context} context */
 async function startTime({ side }) {
-  const folder = await (built ??= build());
+  const folder = await executablesOf(side);
   const [own, empty] = /** @type {[number[], number[]]} */ ([[], []]);
   for (let i = 0; i < STARTS_PER_ROUND; i++) {
     const server = await startServer(packaged(side, folder), "");
