@@ -308,6 +308,8 @@ export const sourcingRows = [
     name: LINGERING,
     metrics: { bytes: bytesOf(LINGERING, { atLeast: 2 }) },
     idles: true,
+    // The timeout includes the wait for the busy parts of other rows.
+    timeoutMs: 900_000,
     run: (context) =>
       withDevice(
         context,
