@@ -1,6 +1,6 @@
 /**
  * Runs the power cuts of `test/power` against this build, or measures loss and wear. It needs python3,
- * root and loop devices. FROND_SEED chooses the cuts, and FROND_CUTS their number in a case.
+ * root and loop devices. FROND_SEED chooses the cuts, and FROND_SCALE multiplies their number.
  *
  *     node scripts/power.mjs [--jobs N] [--only figures] [WORD…]
  */

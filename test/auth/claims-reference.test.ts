@@ -6,7 +6,7 @@ import { claimsOf, type ClaimsKind } from "../../src/auth/claims/schemas.ts";
 import { readStruct } from "../../src/core/bytes/json-struct.ts";
 import { goProgram } from "../core/bytes/go-program.ts";
 import { seeded } from "../core/bytes/s2-samples.ts";
-import { FIRST_SEED } from "../support/seeds.ts";
+import { FIRST_SEED, scaled } from "../support/seeds.ts";
 
 /** Each line is a kind and JSON, answered by what was read of it; without JSON by claims that say everything. */
 const GO_PROGRAM = `package main
@@ -101,7 +101,7 @@ const KINDS: readonly ClaimsKind[] = [
   "activation",
   "authorization_response",
 ];
-const CASES = Number(process.env["FROND_CLAIMS_CASES"] ?? 400);
+const CASES = scaled(400);
 
 const reference = goProgram("claims", GO_PROGRAM, GO_MODULE);
 const skip = "missing" in reference ? reference.missing : false;

@@ -1,12 +1,13 @@
-/** `kill -9` of a server under load. `FROND_STORAGE_KILLS=n` sets the number of kills. */
+/** `kill -9` of a server under load. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { connect, createInbox, type NatsConnection } from "@nats-io/transport-node";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { ServerProcess } from "./server-process.ts";
+import { scaled } from "../support/seeds.ts";
 
-const KILLS = Number(process.env["FROND_STORAGE_KILLS"] ?? 3);
+const KILLS = scaled(3);
 const OPTIONS = { timeout: 120_000 };
 const KEYS = 20;
 

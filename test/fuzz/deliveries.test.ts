@@ -1,6 +1,4 @@
-/**
- * Deliveries under slow transports, endings and errors. `FROND_DELIVERIES_COUNT` sets the number of seeds.
- */
+/** Deliveries under slow transports, endings and errors. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { BufferPool } from "../../src/core/bytes/buffer-pool.ts";
@@ -9,7 +7,7 @@ import { poisonPool } from "./poisoned-pool.ts";
 import { slowTest } from "../support/slow.ts";
 import { seedsOf } from "../support/seeds.ts";
 
-const SEEDS = seedsOf("FROND_DELIVERIES_COUNT", 8);
+const SEEDS = seedsOf(8);
 
 slowTest(
   `${SEEDS.length} random systems deliver every message and leak no bytes between links`,

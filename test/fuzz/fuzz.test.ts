@@ -11,7 +11,7 @@ const BATCHES = 40;
 slowTest(
   `${BATCHES * BATCH} conversations of strangers get nothing but an -ERR, silence or a close`,
   () => {
-    for (const seed of seedsOf("FROND_FUZZ_BATCHES", BATCHES)) {
+    for (const seed of seedsOf(BATCHES)) {
       const failure = runBatch(seed);
       assert.equal(failure, null, `node scripts/fuzz.mjs --batch ${seed}`);
     }

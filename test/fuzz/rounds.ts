@@ -1,9 +1,9 @@
 /**
  * The run loop of the fuzzers that use a real server. Each round has its own seed and server, so a
- * failed round replays alone. `FROND_FUZZ_ROUNDS` or `FROND_FUZZ_SECONDS` sets the length of a run.
+ * failed round replays alone.
  */
 import { Random } from "../../src/testing/simulator/random.ts";
-import { FIRST_SEED, positiveInteger } from "../support/seeds.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 export interface Round {
   readonly random: Random;
@@ -20,16 +20,10 @@ type Play = (round: Round) => Promise<void>;
 
 const MAX_PRINTED_INPUT = 8000;
 
-/** Plays `rounds` rounds by default, and returns the counts of `rounds`, `cases` and each outcome. */
+/** Plays `rounds` rounds at the scale 1, and returns the counts of `rounds`, `cases` and each outcome. */
 export async function runRounds(rounds: number, play: Play): Promise<Counts> {
-  const isTimed = Boolean(process.env["FROND_FUZZ_SECONDS"]);
-  const seconds = isTimed ? positiveInteger("FROND_FUZZ_SECONDS", 1) : Infinity;
-  const limit = isTimed ? Infinity : positiveInteger("FROND_FUZZ_ROUNDS", rounds);
-  const deadline = performance.now() + seconds * 1000;
   const counts: Counts = {};
-  for (let i = 0; i < limit && performance.now() < deadline; i++) {
-    await playRound(FIRST_SEED + i, play, counts);
-  }
+  for (const seed of seedsOf(rounds)) await playRound(seed, play, counts);
   return counts;
 }
 
@@ -38,7 +32,7 @@ async function playRound(seed: number, play: Play, counts: Counts): Promise<void
   let input = "";
   const report = (): string =>
     [
-      `Replay with FROND_SEED=${seed} FROND_FUZZ_ROUNDS=1`,
+      `Replay with FROND_SEED=${seed} FROND_SCALE=0`,
       `Last input: ${input.slice(0, MAX_PRINTED_INPUT)}`,
       ...errors.slice(0, 3),
     ].join("\n");

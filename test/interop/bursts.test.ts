@@ -1,6 +1,6 @@
 /**
  * While a receiver takes data, nobody loses a message because a publisher is fast: whatever the sizes, speeds, transports
- * and servers between them. `FROND_BURSTS=n` plays more systems, `FROND_SEED=n` begins with that seed.
+ * and servers between them.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ const RATES = [0, 0, 3000, 6000, 12_000, 25_000, 50_000];
 const SECONDS = 12;
 const SILENCE_MS = 60_000;
 
-for (const seed of seedsOf("FROND_BURSTS", 3)) {
+for (const seed of seedsOf(3)) {
   test(`bursts through random systems lose nothing, seed ${seed}`, async (t) => {
     const random = new Random(seed);
     const nodes = await startSystem(t, random, makeCertificates());

@@ -7,6 +7,7 @@ import type { TestContext } from "node:test";
 import { connect, credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
 import { reservePorts } from "../support/ports.ts";
 import { frondCli, natsServer, type Program, runCli, Running, until } from "./servers.ts";
+import { scaled } from "../support/seeds.ts";
 
 export const haproxy: Program = {
   name: "haproxy",
@@ -47,7 +48,7 @@ export class Victim {
   }
 }
 
-export const KILLS = Number(process.env["FROND_KILLS"] ?? 4);
+export const KILLS = scaled(4);
 export const DEVICES = ["pump-1", "pump-2", "pump-3"];
 
 async function startCluster(t: TestContext, dir: string) {

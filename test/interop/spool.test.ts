@@ -1,4 +1,4 @@
-/** A spool below a real nats-server. FROND_SPOOL_SOAK_SECONDS sets the length of the soak. */
+/** A spool below a real nats-server. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { createConnection } from "node:net";
@@ -21,11 +21,11 @@ import {
   until,
 } from "./servers.ts";
 import { reservePorts } from "../support/ports.ts";
-import { FIRST_SEED } from "../support/seeds.ts";
+import { FIRST_SEED, scaled } from "../support/seeds.ts";
 
 const random = new Random(FIRST_SEED);
 const skip = skipWithout(natsServer);
-const SOAK_SECONDS = Number(process.env["FROND_SPOOL_SOAK_SECONDS"] ?? 8);
+const SOAK_SECONDS = scaled(8);
 
 async function startHub(t: TestContext, more = "", base = HUB_CONFIG): Promise<Hub> {
   const config = `listen: "127.0.0.1:-1"\n${base}\n${more}`;

@@ -248,7 +248,7 @@ test("a stop just after an answer still brings the result to the hub", async (t)
   deepEqual(await site.states("a"), ["done"]);
 });
 
-for (const seed of seedsOf("FROND_FLEET_SEEDS", 4)) {
+for (const seed of seedsOf(4)) {
   slowTest(
     `after random faults, each request's state tells what the program has done (seed ${seed})`,
     async (t) => {

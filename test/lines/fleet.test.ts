@@ -247,7 +247,7 @@ slowTest(
   },
 );
 
-for (const seed of seedsOf("FROND_FLEET_SEEDS", 6)) {
+for (const seed of seedsOf(6)) {
   slowTest(
     `random faults lose no command, and only power failures repeat one (seed ${seed})`,
     async (t) => {

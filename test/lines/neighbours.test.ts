@@ -178,7 +178,7 @@ async function play(t: TestContext, fault: Fault, seed: number, confine: string)
 }
 
 for (const [name, fault] of Object.entries(FAULTS)) {
-  for (const seed of seedsOf("FROND_NEIGHBOUR_SEEDS", 1)) {
+  for (const seed of seedsOf(1)) {
     test(`a device with ${name} harms no other, and still gets requests (seed ${seed})`, async (t) => {
       const { harm, problems } = await play(t, fault, seed, CONFINE);
       deepEqual(harm, []);

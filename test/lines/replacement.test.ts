@@ -1,7 +1,4 @@
-/**
- * Checks each row of the table "What a fault costs" in docs/link-reference.md below a cluster.
- * `FROND_LINK_SEEDS` sets the number of seeds for each row, and `FROND_SEED` the first one.
- */
+/** Checks each row of the table "What a fault costs" in docs/link-reference.md below a cluster. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { FrondServer } from "../../src/server/server.ts";
@@ -144,7 +141,7 @@ async function check(it: Cluster, options: ClusterOptions, row: Row, time: numbe
 }
 
 for (const [index, [name, row]] of Object.entries(ROWS).entries()) {
-  for (const seed of seedsOf("FROND_LINK_SEEDS", 3)) {
+  for (const seed of seedsOf(3)) {
     const random = new Random(100 * seed + index);
     const options = draw(seed, random);
     test(`${name}: ${JSON.stringify(options)}`, async (t) => {

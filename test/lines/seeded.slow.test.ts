@@ -1,7 +1,4 @@
-/**
- * Random lines, options, messages and faults. FROND_LINE_SEEDS sets the number of runs, and
- * FROND_SEED the first seed.
- */
+/** Random lines, options, messages and faults. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../src/testing/simulator/random.ts";
@@ -95,7 +92,7 @@ async function breakLine(site: Site, isKnownSlow: boolean): Promise<void> {
   }
 }
 
-for (const seed of seedsOf("FROND_LINE_SEEDS", 40)) {
+for (const seed of seedsOf(40)) {
   const options = optionsOf(seed);
   const breaks = seed % 2 === 0;
   test(`seed ${seed}${breaks ? ", with breaks" : ""}: ${JSON.stringify(options)}`, async (t) => {

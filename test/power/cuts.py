@@ -14,7 +14,7 @@ from jskit import Js
 from lib import eq, true
 from mqttkit import mq
 
-CUTS = int(os.environ.get("FROND_CUTS", "6"))
+CUTS = max(1, round(6 * float(os.environ.get("FROND_SCALE") or 1)))
 # The time that a sync gets once it is due.
 SYNC_SECONDS = 3
 

@@ -56,7 +56,7 @@ function runHistory(seed: number, Earlier: typeof StreamCatalog): number {
 /** Returns the number of rollbacks. */
 export function alternate(Earlier: typeof StreamCatalog): number {
   let rollbacks = 0;
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 40)) rollbacks += runHistory(seed, Earlier);
+  for (const seed of seedsOf(40)) rollbacks += runHistory(seed, Earlier);
   ok(rollbacks > 0, "no stream became large enough for table files");
   return rollbacks;
 }

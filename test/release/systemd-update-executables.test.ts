@@ -358,7 +358,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     await assertUpdates(`${VERSION}.3`);
   });
 
-  for (const seed of seedsOf("FROND_KILLS", PHASES.length)) {
+  for (const seed of seedsOf(PHASES.length)) {
     test(`an update finishes after a kill, with seed ${seed}`, async (t) => {
       const [file, longest] = PHASES[seed % PHASES.length] ?? PHASES[0];
       const delay =

@@ -1,7 +1,4 @@
-/**
- * The service killed while people push to it, again and again. `FROND_KILLS=1000 node scripts/test.mjs service/kill`
- * does it as often as that, in some minutes: most of a round is the start of the next process.
- */
+/** The service killed while people push to it, again and again. */
 import { equal, ok } from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
@@ -14,10 +11,10 @@ import { Person, TestService } from "./rig.ts";
 import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 import { Random } from "../../src/testing/index.ts";
-import { FIRST_SEED } from "../support/seeds.ts";
+import { FIRST_SEED, scaled } from "../support/seeds.ts";
 
 const random = new Random(FIRST_SEED);
-const KILLS = Number(process.env["FROND_KILLS"] ?? 2);
+const KILLS = scaled(2);
 /** Services side by side, each with a folder and accounts of its own: one waits while others work. */
 const SERVICES = Math.min(KILLS, availableParallelism() + 1);
 const ACCOUNTS = 6;

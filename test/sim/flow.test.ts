@@ -1,6 +1,4 @@
-/**
- * Fast publishers and slower receivers. `FROND_FLOW_COUNT` sets the number of seeds.
- */
+/** Fast publishers and slower receivers. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { runFlow } from "../../src/testing/checks/flow-control.ts";
@@ -10,7 +8,7 @@ import { slowTest } from "../support/slow.ts";
 import { seedsOf } from "../support/seeds.ts";
 
 slowTest("bursts lose no message while links and readers make progress", () => {
-  const seeds = seedsOf("FROND_FLOW_COUNT", 20);
+  const seeds = seedsOf(20);
   const failed: string[] = [];
   let stalls = 0;
   for (const seed of seeds) {

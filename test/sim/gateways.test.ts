@@ -18,7 +18,7 @@ function start(sizes: Record<string, number>, prepare?: (sim: Simulation) => voi
 }
 
 slowTest("random histories with crashes and partitions lose and repeat nothing", () => {
-  for (const seed of seedsOf("FROND_GATEWAY_SEEDS", 10)) ok(runSuperCluster(seed) > 0);
+  for (const seed of seedsOf(10)) ok(runSuperCluster(seed) > 0);
 });
 
 test("a queue group is served by the nearest other cluster, and by the next when that is lost", () => {

@@ -22,7 +22,7 @@ const SHAPES: Readonly<Record<Shape, string>> = {
 };
 
 for (const [shape, title] of Object.entries(SHAPES)) {
-  for (const seed of seedsOf("FROND_SWARM_SEEDS", 3)) {
+  for (const seed of seedsOf(3)) {
     slowTest(`${title} keeps every rule under faults (seed ${seed})`, () =>
       run({ seed, shape: shape as Shape }),
     );
@@ -33,7 +33,7 @@ slowTest("a tree of fifty servers keeps every rule under faults", () =>
   run({ seed: 1, shape: "tree", servers: 50, unrest: 10_000 }),
 );
 
-for (const seed of seedsOf("FROND_SWARM_SEEDS", 4)) {
+for (const seed of seedsOf(4)) {
   slowTest(
     `an engine that throws at random places ends links and keeps every rule (seed ${seed})`,
     () => run({ seed, shape: "tree", servers: 5, defects: true }),

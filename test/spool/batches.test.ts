@@ -285,7 +285,7 @@ test("what a lost link has left unconfirmed joins no long batch, although the pr
   ok(members.length > 100);
 });
 
-for (const seed of seedsOf("FROND_BATCH_SEEDS", 12))
+for (const seed of seedsOf(12))
   test(`messages that go alone keep their subject's order while batches fail, seed ${seed}`, () => {
     const random = new Random(seed);
     const { h, hub } = start(0);

@@ -1,6 +1,6 @@
 /**
  * Random histories of publishes, cuts, stalls, crashes, reloads, and faults of the hub, the disk and the
- * clock. FROND_SPOOL_HISTORIES sets their number, and FROND_SEED the first seed.
+ * clock.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { slowTest } from "../support/slow.ts";
@@ -284,7 +284,7 @@ for (const batch of [false, true])
     (t) => {
       let batched = 0;
       let delivered = 0;
-      const seeds = seedsOf("FROND_SPOOL_HISTORIES", 100);
+      const seeds = seedsOf(100);
       for (const seed of seeds) {
         const history = new History(seed, batch);
         try {

@@ -122,7 +122,7 @@ test("a torn tail is cut off and logged, and its sequence is not used again", ()
 
 for (const cut of ["recovery", "interrupted recovery", "rewind"]) {
   test(`a power failure does not bring back a removal that was cut off by ${cut}`, (t) => {
-    for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 50)) {
+    for (const seed of seedsOf(50)) {
       const it = setUp();
       it.append("kept");
       it.log.flush();
@@ -315,7 +315,7 @@ test("a queue keeps the index of only a few segments in memory", () => {
 });
 
 test("fuzz: a mangled file opens, yields only records that were written, and accepts more", () => {
-  for (const seed of seedsOf("FROND_STORAGE_FUZZ", 50)) {
+  for (const seed of seedsOf(50)) {
     const random = new Random(seed);
     const it = setUp({
       segmentBytes: 1500,

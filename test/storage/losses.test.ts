@@ -188,7 +188,7 @@ test("a rewind that cuts off removals does not make their segments lost", () => 
 });
 
 test("random removals, kills and power cuts make no deleted segment lost, and hide no missing one", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 20)) {
+  for (const seed of seedsOf(20)) {
     const random = new Random(seed);
     const below = (limit: number) => Math.floor(random.next() * limit);
     const it = setUp({ segmentBytes: 1200, isQueue: seed % 2 === 0 });

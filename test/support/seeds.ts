@@ -1,15 +1,24 @@
-/** The seeds of all randomized tests. They count up from `FROND_SEED`, so that variable also replays a failed one. */
+/**
+ * The seeds and the length of all randomized tests. The seeds count up from `FROND_SEED`, so that variable also
+ * replays a failed one. `FROND_SCALE` multiplies every count and duration.
+ */
 
-export const FIRST_SEED = positiveInteger("FROND_SEED", 1);
+export const FIRST_SEED = numberIn("FROND_SEED", /^[1-9]\d*$/, "a positive integer");
+const SCALE = numberIn("FROND_SCALE", /^\d+(\.\d+)?$/, "a number, such as 10 or 0.5");
 
-/** The seeds of a test with `count` runs. The environment variable `variable` sets another count. */
-export function seedsOf(variable: string, count: number): number[] {
-  return Array.from({ length: positiveInteger(variable, count) }, (_, i) => FIRST_SEED + i);
+/** A count or a duration at the chosen scale. It is at least 1, so the scale 0 runs only the first seed. */
+export function scaled(count: number): number {
+  return Math.max(1, Math.round(count * SCALE));
 }
 
-/** A mistyped count would otherwise run no seed, and pass. */
-export function positiveInteger(variable: string, fallback: number): number {
-  const text = process.env[variable] || String(fallback);
-  if (!/^[1-9]\d*$/.test(text)) throw new Error(`${variable} must be a positive integer: ${text}`);
+/** The seeds of a test that has `count` runs at the scale 1. */
+export function seedsOf(count: number): number[] {
+  return Array.from({ length: scaled(count) }, (_, i) => FIRST_SEED + i);
+}
+
+/** A mistyped value would otherwise run no seed, and pass. */
+function numberIn(variable: string, form: RegExp, expected: string): number {
+  const text = process.env[variable] || "1";
+  if (!form.test(text)) throw new Error(`${variable} must be ${expected}: ${text}`);
   return Number(text);
 }

@@ -1,6 +1,4 @@
-/**
- * The same random conversations with nats-server and with Frond. `FROND_CONVERSATIONS_COUNT` sets their number.
- */
+/** The same random conversations with nats-server and with Frond. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +10,7 @@ import { findReference, startReference } from "./reference.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { seedsOf } from "../support/seeds.ts";
 
-const seeds = seedsOf("FROND_CONVERSATIONS_COUNT", 40);
+const seeds = seedsOf(40);
 const reference = await findReference();
 const skip = "missing" in reference ? reference.missing : false;
 

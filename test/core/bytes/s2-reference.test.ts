@@ -9,7 +9,7 @@ import type { CompressionMode } from "../../../src/core/index.ts";
 import { S2Workspace } from "../../../src/core/bytes/s2/block.ts";
 import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
 import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
-import { FIRST_SEED } from "../../support/seeds.ts";
+import { FIRST_SEED, scaled } from "../../support/seeds.ts";
 import { goProgram } from "./go-program.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 import { repoUrl } from "../../support/root.ts";
@@ -116,7 +116,7 @@ const MODES: readonly [CompressionMode, string][] = [
   ["s2_better", "b"],
   ["s2_best", "B"],
 ];
-const CASES_PER_MODE = Number(process.env["FROND_S2_CASES"] ?? 150);
+const CASES_PER_MODE = scaled(150);
 
 test("Go reads what we write, and we read what Go writes", { skip: missing }, async () => {
   assert.ok("path" in reference);

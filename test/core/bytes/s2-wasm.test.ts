@@ -8,11 +8,11 @@ import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
 import { type BlockCodec, MAX_BLOCK_BYTES } from "../../../src/core/bytes/s2/format.ts";
 import { portableCodec } from "../../../src/core/bytes/s2/portable-codec.ts";
 import { wasmCodec } from "../../../src/core/bytes/s2/wasm-codec.ts";
-import { FIRST_SEED } from "../../support/seeds.ts";
+import { FIRST_SEED, scaled } from "../../support/seeds.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 import { moduleUrl } from "../../support/root.ts";
 
-const RUNS = Number(process.env["FROND_S2_CASES"] ?? 20_000);
+const RUNS = scaled(20_000);
 const wasm = wasmCodec() ?? assert.fail("the WebAssembly module did not load");
 
 function encoded(codec: BlockCodec, level: number, plain: Uint8Array) {

@@ -95,7 +95,7 @@ test("many wide rules do not multiply the entries that a login reads", (t) => {
   ok(reconnectWork(t, 100, wide).reads < 500);
 });
 
-for (const seed of seedsOf("FROND_INTEREST_SEEDS", 3)) {
+for (const seed of seedsOf(3)) {
   test(`an isolated link is told the same local interest as any other link, seed ${seed}`, () => {
     const random = new Random(seed);
     const subject = (): string => {

@@ -2,8 +2,6 @@
  * Real servers that are killed and come back while official clients publish and ask: a hub cluster of both kinds, and
  * a cluster of leaf nodes below it whose members know one hub each. After each loss, as soon as all reach each other again,
  * every message arrives exactly once everywhere; nothing ever arrives twice; memory does not grow.
- *
- * `SOAK_SECONDS=600` makes it longer.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -16,10 +14,10 @@ import { frondServer, natsServer, type Program, Running, skipWithout, until } fr
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { Random } from "../../../src/testing/index.ts";
-import { FIRST_SEED } from "../../support/seeds.ts";
+import { FIRST_SEED, scaled } from "../../support/seeds.ts";
 
 const random = new Random(FIRST_SEED);
-const SECONDS = Number(process.env["SOAK_SECONDS"] ?? 20);
+const SECONDS = scaled(20);
 const MESSAGES = 200;
 /** Orderly, without a word, and as a lame duck, which sends its clients to others first. */
 const ENDS: readonly NodeJS.Signals[] = ["SIGTERM", "SIGKILL", "SIGUSR2"];

@@ -1,4 +1,4 @@
-/** Random histories of requests, pruned at a time within the history. `FROND_PRUNE_SEEDS` sets their number. */
+/** Random histories of requests, pruned at a time within the history. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { RequestLists } from "../../../src/office/manager/history/lists.ts";
@@ -109,7 +109,7 @@ for (const kind of [frondServer, natsServer]) {
     `pruning keeps states and newer answers below ${kind.name}`,
     { skip: skipWithout(kind), concurrency: 3 },
     async (t) => {
-      const seeds = seedsOf("FROND_PRUNE_SEEDS", 3);
+      const seeds = seedsOf(3);
       const hub = await startHub(
         t,
         kind,

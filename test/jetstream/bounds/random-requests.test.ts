@@ -1,7 +1,6 @@
 /**
  * Seeded bursts of large and odd requests. Each API request is answered, no call does much counted
  * work without yielding, the counted memory stays near its budget, and all of it is released.
- * `FROND_JETSTREAM_REQUESTS` sets the number of seeds, and `FROND_SEED` the first.
  */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
@@ -168,7 +167,7 @@ class Client {
   }
 }
 
-for (const seed of seedsOf("FROND_JETSTREAM_REQUESTS", 2)) {
+for (const seed of seedsOf(2)) {
   test(`large and odd requests stay within the bounds on work and memory (seed ${seed})`, () => {
     const random = new Random(seed);
     const h = new Harness({ accounts: { A: {}, B: {} } });

@@ -148,7 +148,7 @@ test("a backup's entry gives the same state wherever it is cut into pieces", () 
 });
 
 slowTest("under random acks and kills, no job is lost and no confirmed one returns", () => {
-  for (const seed of seedsOf("FROND_CONSUMER_RUNS", 6)) {
+  for (const seed of seedsOf(6)) {
     const random = new Random(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);
     const f = new Fixture({ retention: seed % 2 === 0 ? "workqueue" : "limits" });

@@ -1,7 +1,4 @@
-/**
- * Random histories of a work queue and its consumer, with disk faults, crashes and wrong dates.
- * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_SEED=n` the first seed.
- */
+/** Random histories of a work queue and its consumer, with disk faults, crashes and wrong dates. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { messageOf } from "../../../src/core/index.ts";
@@ -96,7 +93,7 @@ class History {
 }
 
 test("every acknowledged message is delivered or counted as lost", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 15)) {
+  for (const seed of seedsOf(15)) {
     try {
       const history = new History(seed);
       for (let i = 0; i < 200; i++) history.step();

@@ -123,7 +123,7 @@ test("a restore that stalls or is killed leaves no stream", () => {
 });
 
 test("fuzz: a mangled archive is restored or refused, and never throws", () => {
-  for (const seed of seedsOf("FROND_STORAGE_FUZZ", 15)) {
+  for (const seed of seedsOf(15)) {
     const random = new Random(seed);
     const archive = unpack(BACKUP);
     for (let i = random.between(1, 4); i > 0; i--) {

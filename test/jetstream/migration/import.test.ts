@@ -160,7 +160,7 @@ test("an import that runs out of space leaves no partial stream, and succeeds wi
 });
 
 test("fuzz: mangled files are refused, or give only messages that were stored", () => {
-  for (const seed of seedsOf("FROND_STORAGE_FUZZ", 6)) {
+  for (const seed of seedsOf(6)) {
     const random = new Random(seed);
     const { h, start } = withFolder((files) => {
       const binary = [...files].filter(([path]) => !path.includes("meta."));

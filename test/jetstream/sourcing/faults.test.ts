@@ -35,7 +35,7 @@ const CASES = ["limits", "workqueue"].flatMap((retention) =>
 
 for (const [retention, kind] of CASES) {
   slowTest(`a ${kind} copies every message of a ${retention} stream once and in order`, () => {
-    for (const seed of seedsOf("FROND_SOURCING_HISTORIES", 10)) {
+    for (const seed of seedsOf(10)) {
       const random = new Random(seed);
       const [origin, target] = [new Harness({ syncInterval: "always" }), new Harness()];
       origin.addStream({ retention });

@@ -62,7 +62,7 @@ test("a reader's direct batches do not count the rest of a rotating stream again
   }
 });
 
-for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 1)) {
+for (const seed of seedsOf(1)) {
   test(`counts that share bookmarks stay exact through changes (seed ${seed})`, () => {
     const random = new Random(seed);
     const { store, disk } = filled(10_000);

@@ -1,7 +1,6 @@
 /**
  * Random histories of a stream on a disk that is slow, runs out of space or inodes, turns read-only,
  * gets unreadable sectors and loses power.
- * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_SEED=n` the first seed.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { finish, messageOf, type Latin1 } from "../../../src/core/index.ts";
@@ -299,10 +298,10 @@ function run(seed: number, isLarge: boolean, steps: number): History {
 }
 
 slowTest("an acknowledged message survives crashes and disk faults, or is counted as lost", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) run(seed, false, 400);
+  for (const seed of seedsOf(12)) run(seed, false, 400);
 });
 
 slowTest("the same holds with table files, checkpoints and a cache of two tables", () => {
-  const seeds = [...seedsOf("FROND_STORAGE_HISTORIES", 12)];
+  const seeds = [...seedsOf(12)];
   ok(seeds.map((seed) => run(seed, true, 900).checkpointsFound).some((count) => count > 0));
 });

@@ -86,7 +86,7 @@ function compare(store: MessageStore, model: Map<number, Plain>, random: Random)
 
 for (const kind of ["memory", "file"] as const) {
   test(`a ${kind} store answers like a plain list of its messages`, () => {
-    for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 1)) {
+    for (const seed of seedsOf(1)) {
       const random = new Random(seed);
       const it = setUp();
       const model = new Map<number, Plain>();

@@ -55,7 +55,7 @@ test("a start after a kill replays removals whose neighbours lay before a table 
 });
 
 slowTest("a start after a kill replays random runs of removals", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) {
+  for (const seed of seedsOf(12)) {
     const [it, random] = [new LargeStream().fill(1000), new Random(seed)];
     for (let round = 0; round < 120; round++) {
       const { store, host } = it;

@@ -188,7 +188,7 @@ test("a message that alone takes over half of a full stream displaces older ones
   deepEqual(counts(h), { "s.good.level": 27, "s.bad.camera": 1 });
 });
 
-for (const seed of seedsOf("FROND_NEIGHBOUR_SEEDS", 2)) {
+for (const seed of seedsOf(2)) {
   test(`evictions follow a model through purges, new limits and restarts (seed ${seed})`, () => {
     const random = new Random(seed);
     const below = (n: number): number => random.below(n);

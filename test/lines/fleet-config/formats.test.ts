@@ -75,7 +75,7 @@ test("a signed change needs a known version, a serial and plain file names", () 
   refuses({ files: { a: 1 } }, /malformed/);
 });
 
-for (const seed of seedsOf("FROND_CHANGE_SEEDS", 1)) {
+for (const seed of seedsOf(1)) {
   test(`a mutated change is refused with a reason, or is harmless (seed ${seed})`, () => {
     const random = new Random(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);

@@ -30,6 +30,5 @@ for (const [index, [name, make]] of Object.entries(SCENES).entries()) {
   };
   const title = `withdrawn access ends and other links stay, with ${name}`;
   test(title, run(FIRST_SEED, 1));
-  for (const seed of seedsOf("FROND_ACCESS_SEEDS", 3))
-    slowTest(`${title} (seed ${seed})`, run(seed, 3));
+  for (const seed of seedsOf(3)) slowTest(`${title} (seed ${seed})`, run(seed, 3));
 }

@@ -97,7 +97,7 @@ const EXTRAS: Record<string, Choice>[] = [
 function* generate(): Generator<[name: string, choices: Choice[]]> {
   for (const [login, choice] of Object.entries(LOGINS)) {
     const sets = [[], ...EXTRAS.flatMap((group) => Object.entries(group).map((one) => [one]))];
-    for (const seed of seedsOf("FROND_LOGIN_SEEDS", 2)) {
+    for (const seed of seedsOf(2)) {
       let state = seed * 7919 + login.length * 104_729;
       const draw = (size: number): number => (state = (state * 48_271) % 0x7f_ff_ff_ff) % size;
       sets.push(

@@ -102,7 +102,7 @@ function requestsOf(random: Random): (() => string)[] {
   ];
 }
 
-for (const seed of seedsOf("FROND_MQTT_SEEDS", 2)) {
+for (const seed of seedsOf(2)) {
   test(`large and odd requests stay within the bounds on work and memory, seed ${seed}`, async (t) => {
     const random = new Random(seed);
     const account = (user: string) => ({ jetstream: true, users: [{ user, password: "pw" }] });

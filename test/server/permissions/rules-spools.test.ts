@@ -110,7 +110,7 @@ async function check(t: TestContext, scenario: Site): Promise<void> {
   );
 }
 
-for (const seed of seedsOf("FROND_RULE_SEEDS", 8))
+for (const seed of seedsOf(8))
   test(`a site's spools follow the rules (seed ${seed})`, (t) => check(t, siteOf(seed)));
 
 test("a stream's acknowledgement reaches the spool of an isolated device", async (t) => {

@@ -1,7 +1,6 @@
 /**
  * A property test whose oracle is the rule itself: no subscription gets a subject that its rules
- * exclude, and each permitted one gets a message once. `FROND_RULE_SEEDS=500` runs more seeds, and
- * `FROND_SEED=7` replays one.
+ * exclude, and each permitted one gets a message once.
  */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -74,7 +73,7 @@ async function check(t: TestContext, scenario: Scenario): Promise<void> {
 
 // After a change to the scenarios, check that these seeds still find a wildcard wider than its
 // permission, a message that passes `isolate`, and lost interest with the memory resolver.
-const seeds = seedsOf("FROND_RULE_SEEDS", 15);
+const seeds = seedsOf(15);
 
 for (const seed of seeds) {
   const scenario = scenarioOf(seed);

@@ -140,7 +140,7 @@ class History {
 }
 
 test("readings keep true, stable and unique times, or are marked", () => {
-  for (const seed of seedsOf("FROND_TIME_SEEDS", 30)) {
+  for (const seed of seedsOf(30)) {
     const history = new History(seed);
     try {
       for (let step = 0; step < 150; step++) history.step();

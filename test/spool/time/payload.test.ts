@@ -191,7 +191,7 @@ test("the payload rule agrees with JSON.parse on valid, damaged and random paylo
       const at = place % (text.length + 1);
       return text.slice(0, at) + added + text.slice(at + cut);
     });
-  for (const seed of seedsOf("FROND_TIME_FUZZ", 1)) {
+  for (const seed of seedsOf(1)) {
     const send = spool("json");
     const agrees = (body: string): void => {
       const [[sent], expected] = [send(body), expectedOf(Buffer.from(body, "latin1"))];

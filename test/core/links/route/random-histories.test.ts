@@ -6,8 +6,6 @@
  * - a message reaches each plain subscriber once, one member of each queue group, and no leaf node of the cluster that
  *   it came from;
  * - nothing is left of those who have gone.
- *
- * `HISTORIES=10000` plays so many instead of a few.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import type { Link } from "../../../../src/core/index.ts";
@@ -251,7 +249,7 @@ function matches(pattern: string, subject: string): boolean {
   return pattern === ">" || pattern === subject || (pattern === "bar.*" && subject === "bar.baz");
 }
 
-for (const seed of seedsOf("HISTORIES", FEW))
+for (const seed of seedsOf(FEW))
   slowTest(`after a random history a cluster has the same state as a new one (seed ${seed})`, () =>
     new History(seed).play(120),
   );
