@@ -13,7 +13,13 @@ import { SetupError } from "./errors.ts";
 import { DEVICE_CREDS, readArchive, writeArchive } from "./archive.ts";
 import { DeviceConfig } from "./device-config.ts";
 import { FleetFolder, withLock } from "./folder.ts";
-import { type FleetAccount, type Office, OFFICE_USER, type Users } from "./office.ts";
+import {
+  type FleetAccount,
+  type Office,
+  OFFICE_USER,
+  type ReplaceKeys,
+  type Users,
+} from "./office.ts";
 import { clusterName, hubName, isCluster, type Plan } from "./plan.ts";
 import { ensureReadings } from "./readings-stream.ts";
 import { checkIssuable } from "./serials.ts";
@@ -25,8 +31,10 @@ export interface IssuePlan {
   readonly folder: FleetFolder;
   readonly config: DeviceConfig;
   readonly users: Users;
-  /** The names without the revoked ones. */
+  /** The names that get an archive. */
   readonly wanted: readonly string[];
+  /** Null if revoked names are left out. */
+  readonly replaceKeys: ReplaceKeys | null;
 }
 
 export interface IssueReport {
@@ -40,6 +48,7 @@ export function withIssuePlan<T>(
   office: Office,
   dir: string,
   names: readonly string[],
+  replaceKeys: ReplaceKeys | null,
   work: (plan: IssuePlan) => Promise<T>,
 ): Promise<T> {
   checkDeviceNames(office, FleetFolder.open(dir).record, names);
@@ -49,17 +58,19 @@ export function withIssuePlan<T>(
     for (const warning of config.warnings) office.warn(warning);
     const account = office.accountOf(folder);
     const users = account.devices(names);
-    for (const name of users.missing) await checkNoKeyIsLost(archiveOf(folder, name), account);
-    const revoked = new Set(users.revoked);
-    for (const name of revoked) rmSync(archiveOf(folder, name), { force: true });
-    return work({ folder, config, users, wanted: names.filter((name) => !revoked.has(name)) });
+    const skipped = new Set(replaceKeys === null ? users.revoked : []);
+    for (const name of [...users.missing, ...users.revoked])
+      if (!skipped.has(name)) await checkNoKeyIsLost(archiveOf(folder, name), account);
+    for (const name of users.revoked) rmSync(archiveOf(folder, name), { force: true });
+    const wanted = names.filter((name) => !skipped.has(name));
+    return work({ folder, config, users, wanted, replaceKeys });
   });
 }
 
 /** The hub must have the streams of `ensureStreams`. */
 export async function issueDevices(
   fleet: FleetManager,
-  { folder, config, users, wanted }: IssuePlan,
+  { folder, config, users, wanted, replaceKeys }: IssuePlan,
   isForced: boolean,
 ): Promise<IssueReport> {
   if (!isForced) await checkIssuable(fleet, config);
@@ -67,6 +78,8 @@ export async function issueDevices(
   const logins = await users.ensureLogins((share) =>
     fleet.api.onProgress?.("Creating logins", share),
   );
+  if (replaceKeys !== null && users.revoked.length > 0)
+    for (const [name, login] of await replaceKeys(folder, users.revoked)) logins.set(name, login);
   const needsPush = config.hasChanged;
   config.commit();
   await packDevices(fleet, folder, config, logins);

@@ -50,6 +50,13 @@ export interface Users {
   ensureLogins(onProgress: (share: number) => void): Promise<Map<string, string>>;
 }
 
+/** Gives revoked devices new keys, or readers if `permissions` is given. Resolves with each login by its name. */
+export type ReplaceKeys = (
+  folder: FleetFolder,
+  names: readonly string[],
+  permissions?: Permissions,
+) => Promise<Map<string, string>>;
+
 /** For example `ca.pem`, and then `ca2.pem`. A device never overwrites a file, so each authority needs its own name. */
 export const numbered = (stem: string, number: number, ending: string): string =>
   `${stem}${number === 1 ? "" : number}${ending}`;

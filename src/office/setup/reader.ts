@@ -9,7 +9,13 @@ import { SetupError } from "./errors.ts";
 import { FleetFolder, withLock } from "./folder.ts";
 import { Layout } from "./install/layout.ts";
 import { checkNoKeyIsLost } from "./issue.ts";
-import { authorityFile, type Office, type Permissions, trustedAuthorities } from "./office.ts";
+import {
+  authorityFile,
+  type Office,
+  type Permissions,
+  type ReplaceKeys,
+  trustedAuthorities,
+} from "./office.ts";
 import { hubUrls } from "./plan.ts";
 
 const inboxOf = (name: string): string => `_INBOX.${name}`;
@@ -57,20 +63,34 @@ export function contextOf({ fleet, name }: Pick<Manifest, "fleet" | "name">): st
   );
 }
 
-/** Resolves with the archive's path. The hub need not run, and needs no new archive. */
-export function issueReader(office: Office, dir: string, name: string): Promise<string> {
+export interface ReaderReport {
+  readonly path: string;
+  readonly key: "created" | "kept" | "replaced";
+}
+
+/** The hub need not run, and needs no new archive. Without `replaceKeys`, a revoked reader is refused. */
+export function issueReader(
+  office: Office,
+  dir: string,
+  name: string,
+  replaceKeys: ReplaceKeys | null,
+): Promise<ReaderReport> {
   contextOf({ fleet: FleetFolder.open(dir).record.name, name });
   return withLock(dir, office.onWait, async () => {
     const folder = FleetFolder.open(dir);
     const [account, { record }] = [office.accountOf(folder), folder];
     const path = folder.path(`readers/${name}.tar`);
-    if (!account.hasUser(name)) await checkNoKeyIsLost(path, account, READER_CREDS);
-    const login = await account.ensureLimitedUser(name, readerPermissions(name));
+    let key: ReaderReport["key"] = account.hasUser(name) ? "kept" : "created";
+    if (key === "created") await checkNoKeyIsLost(path, account, READER_CREDS);
+    let login = await account.ensureLimitedUser(name, readerPermissions(name));
     if (!account.admits(login)) {
-      rmSync(path, { force: true });
-      throw new SetupError(
-        `${name} is revoked. To give it a new key, first run "frond auth user rm -f ${name} ${record.name} --operator ${record.name}"`,
-      );
+      if (replaceKeys === null) {
+        rmSync(path, { force: true });
+        throw new SetupError(`${name} is revoked. To give it a new key, add --replace`);
+      }
+      await checkNoKeyIsLost(path, account, READER_CREDS);
+      login = (await replaceKeys(folder, [name], readerPermissions(name))).get(name) as string;
+      key = "replaced";
     }
     makeFoldersDurably(folder.path("readers"));
     await writeArchive(path, {
@@ -90,7 +110,7 @@ export function issueReader(office: Office, dir: string, name: string): Promise<
       },
     });
     await syncDirectory(folder.path("readers"));
-    return path;
+    return { path, key };
   });
 }
 

@@ -5,6 +5,7 @@ import { countOf } from "../../../flags.ts";
 import { readGlobals } from "../../../globals.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
 import type { InstallFlags } from "./install.ts";
+import type { IssueFlags } from "./issue.ts";
 import type { CreateFlags } from "../../../../../office/setup/plan.ts";
 import { flagOf, PORT_NAMES, PORTS } from "../../../../../office/setup/ports.ts";
 import type { PushFlags } from "./push.ts";
@@ -26,23 +27,28 @@ export function addSetupCommands(fleet: Command): void {
       "Write the archive of a login that can only read; can be repeated",
       repeated,
     )
+    .option("--replace", "Give each revoked name a new key; other names keep theirs")
     .option("-f, --force", "Pack device.conf even if devices have refused it");
   issue.action(
     async (
       dir: string,
       names: string[],
-      flags: { names?: string; reader?: string[]; force?: boolean },
+      flags: IssueFlags & { names?: string; reader?: string[] },
     ) => {
       if (flags.reader !== undefined) {
         if (names.length > 0 || flags.names !== undefined)
           throw new CliError("issue either devices or readers: each reader needs its own --reader");
-        return (await import("./reader.ts")).issueReaders(dir, flags.reader);
+        return (await import("./reader.ts")).issueReaders(
+          dir,
+          flags.reader,
+          flags.replace === true,
+        );
       }
       return (await import("./issue.ts")).issue(
         readGlobals(issue),
         dir,
         await readNames(names, flags.names),
-        flags.force === true,
+        flags,
       );
     },
   );

@@ -19,23 +19,28 @@ import { withProgress } from "../streams/progress.ts";
 import { printAdded, streamLine } from "../streams/run.ts";
 import { printStep } from "./next-steps.ts";
 import { atHub, officeOf } from "./office.ts";
+import { printReplaced, replaceKeys } from "./replace-keys.ts";
+
+export interface IssueFlags {
+  readonly force?: boolean;
+  readonly replace?: boolean;
+}
 
 export function issue(
   globals: Globals,
   dir: string,
   names: readonly string[],
-  isForced: boolean,
+  { force = false, replace = false }: IssueFlags,
 ): Promise<void> {
-  return withIssuePlan(officeOf(dir), dir, names, async (plan) => {
+  return withIssuePlan(officeOf(dir), dir, names, replace ? replaceKeys : null, async (plan) => {
     const { folder, wanted, users } = plan;
     if (wanted.length > 0)
       await atHub(globals, folder, async (fleet) => {
         printStreams(await ensureStreams(fleet, folder.record));
-        printIssued(plan, await withProgress(fleet, issueDevices(fleet, plan, isForced)));
+        printIssued(plan, await withProgress(fleet, issueDevices(fleet, plan, force)));
       });
-    if (users.revoked.length === 0) return;
-    const { name } = folder.record;
-    const text = `revoked devices get no archive: ${someOf(users.revoked)}. To give such a name a new key, first run "frond auth user rm -f NAME ${name} --operator ${name}"`;
+    if (replace || users.revoked.length === 0) return;
+    const text = `revoked devices get no archive: ${someOf(users.revoked)}. To give such a name a new key, issue it with --replace`;
     // A list of all devices may well keep the names of lost ones.
     if (wanted.length === 0) throw new CliError(text);
     warn(text);
@@ -48,12 +53,18 @@ function printStreams({ streams, notes, warnings }: InitReport): void {
   for (const warning of warnings) warn(warning);
 }
 
-function printIssued(
-  { folder, config, users, wanted }: IssuePlan,
-  { added, needsPush }: IssueReport,
-): void {
+function printIssued(plan: IssuePlan, { added, needsPush }: IssueReport): void {
+  const { folder, config, users, wanted } = plan;
   printAdded(added);
   if (users.missing.length > 0) outLine(`Created ${counted(users.missing.length, "login")}`);
+  if (plan.replaceKeys !== null) {
+    const renewed = new Set([...users.missing, ...users.revoked]);
+    printReplaced(
+      folder.dir,
+      users.revoked,
+      wanted.filter((name) => !renewed.has(name)),
+    );
+  }
   if (needsPush)
     warn(
       `device.conf has changed. Installed devices get it with: frond fleet push ${shellWord(folder.dir)} '*'`,

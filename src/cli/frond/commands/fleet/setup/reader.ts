@@ -7,9 +7,24 @@ import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
 import { printStep } from "./next-steps.ts";
 import { officeOf } from "./office.ts";
+import { printReplaced, replaceKeys } from "./replace-keys.ts";
 
-export async function issueReaders(dir: string, names: readonly string[]): Promise<void> {
-  for (const name of names) outLine(`Wrote ${await issueReader(officeOf(dir), dir, name)}`);
+export async function issueReaders(
+  dir: string,
+  names: readonly string[],
+  replaces: boolean,
+): Promise<void> {
+  for (const name of names) {
+    const { path, key } = await issueReader(
+      officeOf(dir),
+      dir,
+      name,
+      replaces ? replaceKeys : null,
+    );
+    if (replaces)
+      printReplaced(dir, key === "replaced" ? [name] : [], key === "kept" ? [name] : []);
+    outLine(`Wrote ${path}`);
+  }
   outLine(
     "Only a Frond hub with frond.confine enforces all limits of a reader (see docs/fleet-setup.md#readers)",
   );
