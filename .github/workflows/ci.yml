@@ -2,19 +2,26 @@ name: CI
 
 on:
   push:
-    branches: [main]
+    branches: ["**"]
   pull_request:
+  workflow_dispatch:
   schedule:
     - cron: "17 3 * * 1"
 
 permissions:
   contents: read
 
+# A push cancels the previous run of its branch. The event is part of the group, so it cancels no full run.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
+
+env:
+  # The weekly run tries new seeds, and a failure prints the one to repeat it with.
+  FROND_SEED: ${{ github.event_name == 'schedule' && format('{0}001', github.run_number) || 1 }}
+
 jobs:
   ci:
-    env:
-      # The weekly run tries new seeds, and .ci/run prints the one to repeat it with.
-      FROND_SEED: ${{ github.event_name == 'schedule' && format('{0}001', github.run_number) || 1 }}
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     # .ci/run installs Debian 12 packages as root. The scenarios need namespaces and /dev/net/tun.
@@ -33,7 +40,40 @@ jobs:
           cache: false
       - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
       - run: git config --global --add safe.directory "*"
-      - run: bash .ci/run ${{ github.event_name != 'pull_request' && '--full' || '' }}
+      - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
+
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    # These tests have never run there. Remove this line once they have passed.
+    continue-on-error: true
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci && npm test
+
+  # These tests run on virtual time, so a larger scale only costs CPU time.
+  scale:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    container: node:24-bookworm
+    env:
+      FROND_SCALE: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - run: npm test -- --all ^core/ ^jetstream/ ^lines/ ^sim/ ^spool/ ^storage/ ^server/access/ ^server/permissions/
 
   audit:
     if: github.event_name == 'schedule'
