@@ -22,6 +22,31 @@ const code = (text) => (text === "" ? "" : `\`${cell(text)}\``);
 
 /** @typedef {ReturnType<typeof describeOptions>[number]} Block */
 
+/**
+ * The common use of a block, by the block's name.
+ * @type {Record<string, string>}
+ */
+const EXAMPLES = {
+  "leafnodes.remotes": `leafnodes {
+  remotes [{ url: "tls://hub.example.com:7422", credentials: "device.creds" }]
+}`,
+  "leafnodes.spool": `leafnodes {
+  remotes [{
+    url: "nats://hub.example.com:7422"
+    spool { subjects: ["telemetry.>"], max_bytes: 100MB, max_age: 7d }
+  }]
+}`,
+  "leafnodes.fleet": `leafnodes {
+  remotes [{
+    url: "nats://hub.example.com:7422"
+    fleet { name: "pump-1", strip_prefix: true }
+  }]
+}`,
+  mqtt: `server_name: "pump-1"
+jetstream { store_dir: "data" }
+mqtt { listen: "127.0.0.1:1883" }`,
+};
+
 /** Fewer equal options are quicker to read again than to look up. */
 const MIN_SHARED_OPTIONS = 3;
 
@@ -74,6 +99,7 @@ function blockText(block, earlier) {
   );
   const described = own.filter((option) => !unused.includes(option));
   const parts = [`## ${name === "options" ? "Top level" : code(name)}`];
+  if (name in EXAMPLES) parts.push(`\`\`\`\n${EXAMPLES[name]}\n\`\`\``);
   if (named.length > 0) parts.push(`[Limits](limits.md#all-limits) describes ${namesOf(named)}.`);
   if (shared !== undefined) {
     const link = `[${code(shared.name)}](#${shared.name.replaceAll(".", "")})`;
@@ -84,12 +110,25 @@ function blockText(block, earlier) {
   return `${parts.join("\n\n")}\n`;
 }
 
+/**
+ * An option's default, with a size in the largest unit that divides it.
+ * @param {Block["options"][number]} option
+ */
+function defaultText({ kind, fallback }) {
+  const bytes = kind.startsWith("size") ? Number(fallback) : 0;
+  const power = [3, 2, 1].find((n) => bytes > 0 && bytes % 1024 ** n === 0);
+  if (power === undefined) return fallback;
+  const size = `${bytes / 1024 ** power}${" KMG"[power]}`;
+  // Some options of nats-server take one letter, which is a power of 1,024 only in quotes.
+  return kind.includes("K, M, G or T") ? `"${size}"` : `${size}B`;
+}
+
 /** @param {Block["options"]} options */
 function optionTable(options) {
   const rows = options.map((option) => [
     [option.name, ...option.aliases].map(code).join(", "),
     cell(option.kind),
-    code(option.fallback),
+    code(defaultText(option)),
     option.reload,
     cell(option.doc),
   ]);

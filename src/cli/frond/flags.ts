@@ -1,5 +1,6 @@
 /** Parsers for flag values. Commander turns their errors into usage errors. */
-import { InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError } from "commander";
+import { formatDuration } from "../../core/index.ts";
 import { parseDuration } from "./text/durations.ts";
 import { errorText } from "./errors.ts";
 
@@ -26,6 +27,16 @@ export function duration(value: string): number {
   } catch (error) {
     throw new InvalidArgumentError(errorText(error));
   }
+}
+
+/** Makes the help show each duration's default with its unit, because a flag refuses bare milliseconds. */
+export function describeDurationDefaults(command: Command): void {
+  for (const option of command.options) {
+    const ms: unknown = option.defaultValue;
+    if (option.parseArg === duration && typeof ms === "number" && ms > 0)
+      option.defaultValueDescription ??= formatDuration(ms);
+  }
+  command.commands.forEach(describeDurationDefaults);
 }
 
 /** A size such as 128, 128B, 1KB, 4KiB, 1M: powers of 1024 throughout, as `nats bench`. */

@@ -4,6 +4,7 @@ import { nearestName } from "../../config/nearest-name.ts";
 import { loggableLines } from "../../core/index.ts";
 import { drainOutput } from "./text/output.ts";
 import { CliError, errorText } from "./errors.ts";
+import { describeDurationDefaults } from "./flags.ts";
 import { addGlobalFlags } from "./globals.ts";
 import { VERBS } from "./verbs.ts";
 import { FROND_VERSION } from "../../leaf/runtime/version.ts";
@@ -22,6 +23,7 @@ export function createProgram(): Command {
   addGlobalFlags(program);
   for (const add of VERBS) add(program);
   nameExtraArguments(program);
+  describeDurationDefaults(program);
   program.action(() => program.outputHelp());
   return program;
 }

@@ -1,0 +1,21 @@
+/** What `--help` shows can be typed. */
+import { deepEqual, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { Command } from "commander";
+import { createProgram } from "../../src/cli/frond/program.ts";
+
+const below = (command: Command): Command[] => [command, ...command.commands.flatMap(below)];
+
+test("each flag accepts the default that its help shows", () => {
+  let checked = 0;
+  for (const command of below(createProgram())) {
+    for (const option of command.options) {
+      if (option.parseArg === undefined || typeof option.defaultValue !== "number") continue;
+      const help = command.createHelp().optionDescription(option);
+      const shown = /default: ([^)]+)\)$/.exec(help)?.[1] ?? "";
+      deepEqual(option.parseArg(shown, undefined), option.defaultValue, `${option.flags}: ${help}`);
+      checked += 1;
+    }
+  }
+  ok(checked > 20);
+});
