@@ -98,7 +98,8 @@ Architecture: ${DEBIAN_ARCHITECTURES[arch]}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(files.reduce((sum, { body }) => sum + body.length, 0) / 1024)}
 Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd, procps
-Recommends: ca-certificates, zstd
+Recommends: ca-certificates
+Suggests: zstd
 Section: net
 Priority: optional
 Description: ${MANIFEST.description.replace(/^An? /, "")}
