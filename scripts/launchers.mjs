@@ -11,6 +11,30 @@ const HOLD_SIGNALS = `for (const signal of ["SIGHUP", "SIGUSR1"])
 const IS_SERVICE = `process.argv[2] === "service" && process.argv[3] === "start"`;
 
 /**
+ * Turns on Node's compile cache for an npm installation. Node's default folder is shared, and whoever
+ * creates it can put code there for every other user. Each user therefore gets a private folder. Root
+ * also requires that no other user can replace a folder above it. A failed check leaves the cache off.
+ */
+export const ENABLE_CODE_CACHE = `try {
+  const { enableCompileCache } = require("node:module");
+  const uid = process.geteuid?.();
+  if (uid === undefined) enableCompileCache?.();
+  else if (enableCompileCache && !process.env.NODE_COMPILE_CACHE && process.env.NODE_DISABLE_COMPILE_CACHE === undefined) {
+    const { lstatSync, mkdirSync, realpathSync } = require("node:fs");
+    const { dirname, join } = require("node:path");
+    const isRoots = (path, stats = lstatSync(path)) =>
+      stats.uid === 0 && (stats.mode & 0o1000 || !(stats.mode & 0o022)) && (path === "/" || isRoots(dirname(path)));
+    const parent = realpathSync.native(require("node:os").tmpdir());
+    const folder = join(parent, "node-compile-cache-" + uid);
+    if (uid !== 0 || isRoots(parent)) {
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      const stats = lstatSync(folder);
+      if (stats.isDirectory() && stats.uid === uid && !(stats.mode & 0o077)) enableCompileCache(folder);
+    }
+  }
+} catch {}`;
+
+/**
  * @param {string} command
  * @param {string[]} preload statements to run before the command's code loads
  */
