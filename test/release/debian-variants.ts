@@ -50,11 +50,18 @@ export async function withExecutableOf(
   return join(dir, "new.deb");
 }
 
-/** Only then can a patch lead from that package's executable to this build's. */
+/** Frond's own code changes less than this between releases. Node's symbols take more. */
+const SAME_SIZE = 5_000_000;
+
+/** Only with the same Node, stripped alike, can a patch lead from that package's executable to this build's. */
 export async function hasSameNode(owner: Owner, other: string): Promise<boolean> {
+  const read = (file: string, path: string, filter: string) =>
+    owner.run(`dpkg-deb --fsys-tarfile '${file}' | tar -xO ./usr/${path} | ${filter}`);
   const nodeOf = (file: string) =>
-    owner.run(
-      `dpkg-deb --fsys-tarfile '${file}' | tar -xO ./usr/share/doc/frond/LICENSES.txt | grep '^Node.js [0-9]'`,
-    );
-  return (await nodeOf(other)) === (await nodeOf(PACKAGE));
+    read(file, "share/doc/frond/LICENSES.txt", "grep '^Node.js [0-9]'");
+  const sizeOf = async (file: string) => Number(await read(file, "bin/frond-server", "wc -c"));
+  return (
+    (await nodeOf(other)) === (await nodeOf(PACKAGE)) &&
+    Math.abs((await sizeOf(other)) - (await sizeOf(PACKAGE))) < SAME_SIZE
+  );
 }

@@ -1,11 +1,11 @@
 /**
- * Follows the recipe "Update Frond" from the real package of 0.9.0 through several updates, while a sensor publishes
- * on each device. The tests share the machines and run in order. `cp` stands in for the recipe's `scp`.
+ * Follows the recipe "Update Frond" from the previous release's real package through several updates, while a sensor
+ * publishes on each device. The tests share the machines and run in order. `cp` stands in for the recipe's `scp`.
  */
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -42,7 +42,8 @@ import {
 import { Owner } from "./signing.ts";
 import { WebServer } from "./web-server.ts";
 
-const OLD = "0.9.0";
+const RELEASED: Record<string, unknown> = JSON.parse(textOf("test/release/releases.json"));
+const OLD = Object.keys(RELEASED).findLast((release) => release !== VERSION) ?? "";
 const UPDATED = `frond was updated from ${OLD} to ${VERSION}`;
 const DEVICES = Object.entries({ "pump-1": device, "pump-2": sleeper });
 const RECIPE = /^## Update Frond\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0] ?? "";
@@ -64,7 +65,7 @@ const acknowledged: string[] = [];
 const sensing = new AbortController();
 let sensors: Promise<void>[] = [];
 let requests = 0;
-let oldPackage = "";
+let [oldPackage, oldScript] = ["", ""];
 /** The version of pump-1's package, and the one that its server reports. */
 let [installed, running] = [OLD, OLD];
 
@@ -189,6 +190,7 @@ async function startOldFleet(): Promise<void> {
   await owner.run(`cd '${join(file, "../examples/fleet")}'
     cp maintenance.sh '${device.root}/etc/frond'
     cp frond-maintenance@.service '${device.root}/etc/systemd/system'`);
+  oldScript = await on(device, "cat /etc/frond/maintenance.sh");
   await on(device, "systemctl enable --now frond-maintenance@pump-1");
   sensors = DEVICES.map(([name]) => sense(name));
 }
@@ -216,7 +218,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     await sleeper.shutDown();
   });
 
-  test("the old script rolls back a version that cannot link, also after a kill", async (t) => {
+  test("the old updater rolls back a version that cannot link, also after a kill", async (t) => {
     hurry(t);
     await publishFor(t, changed(owner, NO_LINK));
     await killDuringUpdate("var/lib/frond-update/failures");
@@ -236,8 +238,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     equal(bytesOf(downloads(".deb")), statSync(PACKAGE).size);
     [installed, running] = [VERSION, VERSION];
     await assertInstalled();
-    const script = readFileSync(join(device.root, "etc/frond/maintenance.sh"), "utf8");
-    equal(script, textOf("examples/fleet/maintenance.sh"));
+    equal(await on(device, "cat /etc/frond/maintenance.sh"), oldScript);
   });
 
   test("a device that was asleep updates when it returns", async () => {
@@ -272,6 +273,14 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     match(out, new RegExp(`^frond stays at ${VERSION}: the repository has no newer version$`, "m"));
   });
 
+  test("the server's user can make the report", async () => {
+    const out = await office("frond --context acme fleet request pump-1 maintenance.report");
+    match(
+      out,
+      /== frond links\n.*Up for.*== frond doctor\n.*server\.conf: (nothing found|0 errors)/s,
+    );
+  });
+
   test("maintenance.update still reads every source", async () => {
     web.sent.length = 0;
     await office("frond --context acme fleet request pump-1 maintenance.update");
@@ -281,8 +290,10 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
   test("a nearly full disk fails the request before the download", async (t) => {
     const other = (await hasSameNode(owner, oldPackage)) ? oldPackage : PACKAGE;
     await publish(await withExecutableOf(owner, other, `${VERSION}.1`));
+    // Without the base of a patch, the next tests download the whole package.
+    await on(device, "rm /var/cache/frond-update/base.deb");
     web.sent.length = 0;
-    await device.setFreeSpace(300);
+    await device.setFreeSpace(200);
     t.after(() => device.setFreeSpace(1000));
     await assertUndisturbed(/not enough disk space/);
     deepEqual(
@@ -306,13 +317,13 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
 
   test("a disk that fills while dpkg unpacks fails the request", async (t) => {
     const hook = "/etc/apt/apt.conf.d/fill";
-    const fill = "fallocate -l $(($(df -k --output=avail / | tail -n 1) - 100000))K /filler";
+    const fill = "fallocate -l $(($(df -k --output=avail / | tail -n 1) - 50000))K /filler";
     writeFileSync(join(device.root, hook), `DPkg::Pre-Invoke { "${fill}"; };\n`);
     t.after(() => on(device, `rm -f ${hook} /filler`));
     await assertUndisturbed(/No space left on device/);
   });
 
-  test("the packaged updater has downloaded the whole package once", async (t) => {
+  test("the new updater has downloaded the whole package once", async (t) => {
     await assertUpdates(`${VERSION}.1`, (await hasSameNode(owner, oldPackage)) ? OLD : VERSION);
     const { size } = statSync(PACKAGE);
     const bytes = bytesOf(downloads(".deb"));
