@@ -236,7 +236,7 @@ esac
 #|  exec_client reply "$1" --command "env -u NATS_REQUEST_BODY -u NATS_URL sh $2"
 #|}
 #|subject_of() {
-#|  if grep -Eiqs '^[^#]*strip_prefix[ :=]+(true|yes|on)' /etc/frond/*.conf /var/lib/frond/config/*.conf; then
+#|  if as_server grep -Eiqs '^[^#]*strip_prefix[ :=]+(true|yes|on)' /etc/frond/*.conf /var/lib/frond/config/*.conf; then
 #|    echo 'maintenance.*'
 #|  else
 #|    echo "commands.$1.maintenance.*"
@@ -283,14 +283,16 @@ esac
 #|. "$here/download.sh"
 #|. "$here/listener.sh"
 #|. "$here/rollback.sh"
+#|. "$here/server.sh"
 #|. "$here/update.sh"
+#|[ "${1-}" = check ] || server_rights=$(find_server_rights)
 #|run_job() {
 #|  case "${NATS_REQUEST_SUBJECT##*.}" in
 #|  report)
 #|    echo "== frond links"
-#|    frond links -c /etc/frond/server.conf
+#|    as_server frond links -c /etc/frond/server.conf
 #|    echo "== frond doctor"
-#|    frond doctor -q -c /etc/frond/server.conf
+#|    as_server frond doctor -q -c /etc/frond/server.conf
 #|    echo "== log"
 #|    journalctl --unit frond --lines 40 --no-pager --no-hostname
 #|    ;;
@@ -316,7 +318,7 @@ esac
 #|  listen "$2"
 #|  ;;
 #|check)
-#|  for name in repair_packages download_frond listen confirm_update update_frond; do
+#|  for name in repair_packages download_frond listen confirm_update await_report update_frond; do
 #|    [ "$(command -v $name)" = $name ] || exit 1
 #|  done
 #|  echo ok
@@ -333,12 +335,6 @@ esac
 #|saved=/var/lib/frond-update
 #|fallback=/var/lib/frond-fallback
 #|packaged=/usr/lib/frond/updater
-#|links_up() {
-#|  timeout 30 frond links --json -c /etc/frond/server.conf | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
-#|}
-#|unopened_stores() {
-#|  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep -c '"error": "its folder could not be opened' || true
-#|}
 #|passes() {
 #|  [ "$(env -u NATS_URL timeout --kill-after 10 120 sh "$1/main.sh" "$2" 2>/dev/null </dev/null)" = ok ]
 #|}
@@ -366,8 +362,8 @@ esac
 #|  done
 #|  TMPDIR=$saved dpkg-deb -Zgzip -z1 --build root partial.deb >/dev/null || exit
 #|  rm -r root
+#|  await_report || printf '%s\n' ${report:+"$report"} "without a monitoring port, the update checks only that the server starts"
 #|  links_up >links && unopened_stores >unopened || exit
-#|  [ -s links ] || echo "without a monitoring port, the update checks only that the server starts"
 #|  sync partial.deb links unopened && mv partial.deb frond.deb && sync . ..
 #|)
 #|prepare_rollback() {
@@ -384,11 +380,8 @@ esac
 #|runs_deleted_frond() {
 #|  readlink "/proc/$1/exe" | grep -q 'frond.* (deleted)$'
 #|}
-#|server_pid() {
-#|  systemctl show --value --property=MainPID frond 2>/dev/null
-#|}
 #|run_installed_server() {
-#|  pid=$(server_pid)
+#|  pid=$(unit_value MainPID)
 #|  if runs_deleted_frond "$pid"; then
 #|    systemctl restart --no-block frond
 #|  elif [ "$pid" = 0 ] && systemctl is-enabled --quiet frond; then
@@ -396,12 +389,11 @@ esac
 #|  fi
 #|}
 #|is_working() {
-#|  ! runs_deleted_frond "$(server_pid)" || return
+#|  ! runs_deleted_frond "$(unit_value MainPID)" || return
 #|  if [ -s $saved/links ]; then
-#|    links=$(links_up)
-#|    [ "${links:-0}" -gt 0 ] && [ "$links" -ge "$(cat $saved/links)" ]
+#|    read_report && [ "$(links_up)" -gt 0 ] && [ "$(links_up)" -ge "$(cat $saved/links)" ]
 #|  else
-#|    timeout 30 frond-server --healthcheck -c /etc/frond/server.conf
+#|    as_server timeout 30 frond-server --healthcheck -c /etc/frond/server.conf
 #|  fi
 #|}
 #|await_link() {
@@ -489,6 +481,57 @@ esac
 #|}
 #|END_OF_PART
 #|mv "$folder/rollback.sh.$$" "$folder/rollback.sh"
+#|cat >"$folder/server.sh.$$" <<'END_OF_PART'
+#|unit_value() {
+#|  systemctl show --value --property="$1" frond 2>/dev/null
+#|}
+#|find_server_rights() (
+#|  [ "$(id -u)" = 0 ] || exit 0
+#|  user=$(unit_value User)
+#|  [ -n "$user" ] || user=$(stat -L -c %u /var/lib/frond 2>/dev/null)
+#|  case $user in "" | 0 | root) exit 0 ;; esac
+#|  own=$(id -G "$user" 2>/dev/null)
+#|  groups=
+#|  for name in $(unit_value Group) ${own:-65534} $(unit_value SupplementaryGroups); do
+#|    id=$(getent group "$name" | cut -d : -f 3)
+#|    groups=${groups:+$groups,}${id:-$name}
+#|  done
+#|  capabilities=
+#|  for name in $(unit_value AmbientCapabilities); do
+#|    case $name in cap_dac_*) capabilities=${capabilities:+$capabilities,}+${name#cap_} ;; esac
+#|  done
+#|  echo "env -u NATS_CONTEXT -u XDG_CONFIG_HOME HOME=/nonexistent setpriv --no-new-privs" \
+#|    "--reuid $user --regid ${groups%%,*} --groups $groups" \
+#|    "${capabilities:+--inh-caps=$capabilities --ambient-caps=$capabilities}"
+#|)
+#|as_server() {
+#|  $server_rights "$@"
+#|}
+#|read_report() {
+#|  report=$(as_server timeout 30 frond links --json -c /etc/frond/server.conf 2>&1)
+#|  [ -n "$(links_up)" ]
+#|}
+#|links_up() {
+#|  printf '%s\n' "$report" | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
+#|}
+#|unopened_stores() {
+#|  printf '%s\n' "$report" | grep -c '"error": "its folder could not be opened' || true
+#|}
+#|seconds_since_boot() {
+#|  cut -d . -f 1 /proc/uptime
+#|}
+#|await_report() {
+#|  deadline=$(($(seconds_since_boot) + 120))
+#|  for _ in $(seq 12); do
+#|    read_report && return
+#|    case $report in *"has no fixed monitoring port"*) return 1 ;; esac
+#|    [ "$(seconds_since_boot)" -lt $deadline ] || return 1
+#|    sleep 10
+#|  done
+#|  read_report
+#|}
+#|END_OF_PART
+#|mv "$folder/server.sh.$$" "$folder/server.sh"
 #|cat >"$folder/update.sh.$$" <<'END_OF_PART'
 #|source=/etc/apt/sources.list.d/frond.sources
 #|needrestart_exemption=/etc/needrestart/conf.d/frond.conf

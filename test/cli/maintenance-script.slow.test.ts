@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { noMonitorText } from "../../src/cli/frond/client/monitoring.ts";
 import { folderName } from "../../src/storage/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start, until } from "../server/peers.ts";
@@ -35,6 +36,9 @@ async function linksReport(t: TestContext, isUp: boolean, remote = {}): Promise<
   return (await new Desk(t).run(["links", "--json", "-s", server.monitoringUrl])).out;
 }
 
+/** What `frond links` prints for a configuration without a monitoring port. */
+const NO_PORT = noMonitorText("server.conf");
+
 class Device {
   readonly #dir = directory();
   readonly config = join(this.#dir, "etc/server.conf");
@@ -45,7 +49,7 @@ class Device {
     NATS_REQUEST_SUBJECT: "maintenance.update",
   };
 
-  constructor(report = "") {
+  constructor(report = NO_PORT) {
     this.#write("database/status", "");
     for (const name of ["info", "updates"]) mkdirSync(join(this.#dir, "database", name));
     this.#copy("examples/fleet/maintenance.sh", "maintenance.sh");
@@ -144,7 +148,8 @@ test("an update that cannot open the command queue is undone", WITH_DPKG, async 
   device.offer(2, unopened);
   match((await device.run()).out, /frond 2 cannot open a spool or command queue: reinstalling 1/);
   // A fault that the previous version had too says nothing about the new one.
-  const damaged = new Device(unopened);
+  const damaged = new Device();
+  missesAnswers(damaged, 1, unopened);
   damaged.offer(2, unopened);
   equal((await damaged.run()).code, 0);
   deepEqual([device.starts, damaged.starts], ["121", "12"]);
@@ -261,8 +266,46 @@ test("an update that loses one of two links is undone", WITH_DPKG, async (t) => 
 test("without a monitoring port, an update stays if the server starts", WITH_DPKG, async () => {
   const device = new Device();
   device.command("frond-server", "");
+  const waited = countWaits(device);
   device.offer(2, "");
-  deepEqual([(await device.run()).code, device.starts], [0, "12"]);
+  deepEqual([(await device.run()).code, device.starts, waited()], [0, "12", 0]);
+});
+
+/** Adds up the seconds that the updater sleeps before it installs version 2, without the polls of its probe. */
+function countWaits(device: Device): () => number {
+  const file = join(directory(), "waits");
+  writeFileSync(file, "");
+  device.command("sleep", `[ $1 = 1 ] || grep -q 2 "$(dirname $0)/../starts" || echo $1 >>${file}`);
+  const waits = () => readFileSync(file, "utf8").split("\n").map(Number);
+  return () => waits().reduce((sum, seconds) => sum + seconds);
+}
+
+/** The installed version misses its first answers, and then prints the report. */
+function missesAnswers(device: Device, count: number, report: string): void {
+  device.command(
+    "frond",
+    `[ $1 = links ] || exit; echo >>$0.asked; [ $(wc -l <$0.asked) -gt ${count} ] || exit\ncat <<'END'\n${report}\nEND`,
+  );
+}
+
+test("missed answers of the monitoring port leave the link's check on", WITH_DPKG, async (t) => {
+  const [up, down] = [await linksReport(t, true), await linksReport(t, false)];
+  for (const count of [1, 12]) {
+    const device = new Device();
+    device.command("frond-server", "");
+    missesAnswers(device, count, up);
+    device.offer(2, down);
+    match((await device.run()).out, /frond 2 has no link to the hub: reinstalling 1/);
+  }
+});
+
+test("if the port never answers, an update stays if the server starts", WITH_DPKG, async () => {
+  const device = new Device("");
+  const waited = countWaits(device);
+  device.offer(2, "");
+  deepEqual([(await device.run()).code, device.starts, waited()], [1, "121", 120]);
+  device.command("frond-server", "");
+  deepEqual([(await device.run()).code, device.starts], [0, "1212"]);
 });
 
 test("a second update keeps the last package that worked", WITH_DPKG, async () => {

@@ -15,7 +15,7 @@ serve() {
 }
 
 subject_of() {
-  if grep -Eiqs '^[^#]*strip_prefix[ :=]+(true|yes|on)' /etc/frond/*.conf /var/lib/frond/config/*.conf; then
+  if as_server grep -Eiqs '^[^#]*strip_prefix[ :=]+(true|yes|on)' /etc/frond/*.conf /var/lib/frond/config/*.conf; then
     echo 'maintenance.*'
   else
     echo "commands.$1.maintenance.*"

@@ -14,16 +14,18 @@ here=$(dirname "$0")
 . "$here/download.sh"
 . "$here/listener.sh"
 . "$here/rollback.sh"
+. "$here/server.sh"
 . "$here/update.sh"
+[ "${1-}" = check ] || server_rights=$(find_server_rights)
 
 run_job() {
   case "${NATS_REQUEST_SUBJECT##*.}" in
   report)
     # Both commands exit with 1 if they find a fault, which is what the report is for.
     echo "== frond links"
-    frond links -c /etc/frond/server.conf
+    as_server frond links -c /etc/frond/server.conf
     echo "== frond doctor"
-    frond doctor -q -c /etc/frond/server.conf
+    as_server frond doctor -q -c /etc/frond/server.conf
     echo "== log"
     journalctl --unit frond --lines 40 --no-pager --no-hostname
     ;;
@@ -52,7 +54,7 @@ listen)
   listen "$2"
   ;;
 check)
-  for name in repair_packages download_frond listen confirm_update update_frond; do
+  for name in repair_packages download_frond listen confirm_update await_report update_frond; do
     [ "$(command -v $name)" = $name ] || exit 1
   done
   echo ok

@@ -6,16 +6,6 @@ saved=/var/lib/frond-update
 fallback=/var/lib/frond-fallback
 packaged=/usr/lib/frond/updater
 
-# Prints how many remotes are connected, or nothing if the monitoring port does not answer.
-links_up() {
-  timeout 30 frond links --json -c /etc/frond/server.conf | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
-}
-
-# Prints how many spools and command queues the server could not open. It starts and links without them.
-unopened_stores() {
-  timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep -c '"error": "its folder could not be opened' || true
-}
-
 # Succeeds if the updater in the folder $1 passes the test $2.
 # Only the unit has NATS_URL, and a test after a reboot must use the same login as the one before the update.
 passes() {
@@ -52,8 +42,8 @@ save_package() (
   # dpkg-deb writes a temporary copy, and /tmp may be small.
   TMPDIR=$saved dpkg-deb -Zgzip -z1 --build root partial.deb >/dev/null || exit
   rm -r root
+  await_report || printf '%s\n' ${report:+"$report"} "without a monitoring port, the update checks only that the server starts"
   links_up >links && unopened_stores >unopened || exit
-  [ -s links ] || echo "without a monitoring port, the update checks only that the server starts"
   sync partial.deb links unopened && mv partial.deb frond.deb && sync . ..
 )
 
@@ -76,13 +66,9 @@ runs_deleted_frond() {
   readlink "/proc/$1/exe" | grep -q 'frond.* (deleted)$'
 }
 
-server_pid() {
-  systemctl show --value --property=MainPID frond 2>/dev/null
-}
-
 # A policy-rc.d can forbid the package to restart the server, which would leave the new version untested.
 run_installed_server() {
-  pid=$(server_pid)
+  pid=$(unit_value MainPID)
   if runs_deleted_frond "$pid"; then
     systemctl restart --no-block frond
   elif [ "$pid" = 0 ] && systemctl is-enabled --quiet frond; then
@@ -90,14 +76,13 @@ run_installed_server() {
   fi
 }
 
-# Succeeds if the installed server runs, and has a link, and as many as before the update.
+# Succeeds if the installed server runs, and has a link, and as many as before the update. It leaves the last $report.
 is_working() {
-  ! runs_deleted_frond "$(server_pid)" || return
+  ! runs_deleted_frond "$(unit_value MainPID)" || return
   if [ -s $saved/links ]; then
-    links=$(links_up)
-    [ "${links:-0}" -gt 0 ] && [ "$links" -ge "$(cat $saved/links)" ]
+    read_report && [ "$(links_up)" -gt 0 ] && [ "$(links_up)" -ge "$(cat $saved/links)" ]
   else
-    timeout 30 frond-server --healthcheck -c /etc/frond/server.conf
+    as_server timeout 30 frond-server --healthcheck -c /etc/frond/server.conf
   fi
 }
 
