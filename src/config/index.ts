@@ -31,7 +31,12 @@ export {
   type OptionsOrigin,
   type PlainOptions,
 } from "./load.ts";
-export { applyMqttSwitch, lacksMqttStore, withMqttDefaults } from "./mqtt-options.ts";
+export {
+  applyMqttSwitch,
+  lacksMqttStore,
+  mqttTlsTimeout,
+  withMqttDefaults,
+} from "./mqtt-options.ts";
 export type * from "./link-filter.ts";
 export type * from "./server-address.ts";
 export type * from "./options-input.ts";

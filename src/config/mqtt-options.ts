@@ -1,9 +1,14 @@
 /** The defaults of the `mqtt` block, and the switch that `--mqtt` and `mqtt: true` stand for. */
 import type { ConfigHost } from "./config-host.ts";
 import { applyChanges, applyOverrides, type LoadedOptions, type PlainOptions } from "./load.ts";
-import type { MqttOptions } from "./options.ts";
+import type { MqttOptions, TlsOptions } from "./options.ts";
 
 const MQTT_PORT = 1883;
+/** A microcontroller can compute for several seconds inside a handshake. */
+const TLS_TIMEOUT = 10_000;
+
+/** The time for a TLS handshake on the MQTT port. */
+export const mqttTlsTimeout = (tls: TlsOptions | null): number => tls?.timeout ?? TLS_TIMEOUT;
 
 /** Replaces the zeros that stand for defaults. `/varz` and reload logs show the values as given. */
 export function withMqttDefaults(options: MqttOptions): MqttOptions & { maxQos2Pending: number } {

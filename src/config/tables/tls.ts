@@ -302,7 +302,7 @@ const rows: Rows<TlsOptions> = {
     kind: timeout("tls config"),
     fallback: null,
     reload: "hot",
-    doc: "Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`.",
+    doc: "Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket` and `mqtt`.",
   },
   cipher_suites: {
     aliases: [],

@@ -1,5 +1,5 @@
 /** The table of listeners: a new kind of port is one row here. */
-import type { Options, TlsOptions } from "../../config/index.ts";
+import { mqttTlsTimeout, type Options, type TlsOptions } from "../../config/index.ts";
 import type { Link, LinkPlace, WireKind } from "../../core/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
@@ -119,7 +119,8 @@ export const LISTENERS = {
     },
     acceptor: (host) => ({
       accept(wire, tls) {
-        const usual = rules("client", tls, host.options.mqtt?.tls ?? null);
+        const options = host.options.mqtt?.tls ?? null;
+        const usual = { ...rules("client", tls, options), tlsTimeout: mqttTlsTimeout(options) };
         accept(host, wire, { ...usual, handshakeFirst: TLS_FIRST, codec: host.mqttCodec });
       },
     }),

@@ -1,10 +1,11 @@
 /** Converts the options and the state of the listeners into the configuration data of `/varz`. */
-import type {
-  ClusterOptions,
-  GatewayOptions,
-  LeafRemoteOptions,
-  Options,
-  WebSocketOptions,
+import {
+  type ClusterOptions,
+  type GatewayOptions,
+  type LeafRemoteOptions,
+  mqttTlsTimeout,
+  type Options,
+  type WebSocketOptions,
 } from "../../config/index.ts";
 import { type Millis, wallTime, type WallTime } from "../../core/index.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
@@ -133,7 +134,7 @@ function mqttFacts({ mqtt }: Options, bound: BoundFacts): MqttFacts | undefined 
     noAuthUser: mqtt.noAuthUser ?? "",
     authTimeout: mqtt.authorization?.timeout ?? 0,
     tlsMap: mqtt.tls?.verifyAndMap === true,
-    tlsTimeout: mqtt.tls?.timeout ?? TLS_TIMEOUT,
+    tlsTimeout: mqtt.tls === null ? TLS_TIMEOUT : mqttTlsTimeout(mqtt.tls),
     tlsPinnedCerts: mqtt.tls?.pinnedCerts ?? [],
     tlsCertNotAfter: expiry(bound.mqttTls),
     jsDomain: mqtt.jsDomain,
