@@ -180,7 +180,7 @@ interface TlsInput {
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
     /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
-    /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`. */
+    /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket` and `mqtt`. */
     readonly timeout?: number | string | null | undefined;
     /**
      * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure

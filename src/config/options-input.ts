@@ -368,7 +368,7 @@ export interface TlsInput {
   readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
   /** Skip certificate verification on outgoing connections. Default: `false`. */
   readonly insecure?: boolean | undefined;
-  /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`. */
+  /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket` and `mqtt`. */
   readonly timeout?: number | string | null | undefined;
   /**
    * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure
@@ -694,7 +694,10 @@ export interface MqttInput {
   readonly authorization?: MqttAuthorizationInput | null | undefined;
   /** The user assumed for MQTT clients that send no credentials. */
   readonly noAuthUser?: string | null | undefined;
-  /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
+  /**
+   * Time until an unacknowledged delivery is repeated. 0 means 30 s, and never in a `$share` group.
+   * Default: `0s`.
+   */
   readonly ackWait?: number | string | undefined;
   /**
    * Maximum unacknowledged deliveries per client. 0 means 1024, and 20 at QoS 2 of MQTT 3. Default:
@@ -1132,7 +1135,7 @@ export interface ClusterTlsInput {
   readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
   /** Skip certificate verification on outgoing connections. Default: `false`. */
   readonly insecure?: boolean | undefined;
-  /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`. */
+  /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket` and `mqtt`. */
   readonly timeout?: number | string | null | undefined;
   /**
    * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure

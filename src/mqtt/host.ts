@@ -15,6 +15,8 @@ import type { PublishEncoder } from "./messages/publish-encoder.ts";
 export interface MqttSettings {
   readonly authTimeout: Millis;
   readonly ackWait: Millis;
+  /** Whether `ack_wait` is set. Otherwise a connected member of a shared subscription keeps its open jobs. */
+  readonly hasAckWait: boolean;
   readonly maxAckPending: number;
   /** The limit on open QoS 2 deliveries to a client of MQTT 3, which cannot announce its own. */
   readonly maxQos2Pending: number;

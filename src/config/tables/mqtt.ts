@@ -60,7 +60,7 @@ export const MQTT = defineSchema<MqttOptions>({
       duration("ack_wait"),
       0,
       "hot",
-      "Time until an unacknowledged delivery is repeated. 0 means 30 s.",
+      "Time until an unacknowledged delivery is repeated. 0 means 30 s, and never in a `$share` group.",
       "ackwait",
     ),
     max_ack_pending: row(

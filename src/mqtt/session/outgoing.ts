@@ -97,6 +97,16 @@ export class Outgoing {
     this.#fill();
   }
 
+  /** Removes the deliveries of these messages that have not been sent, without settling them. */
+  withdraw(receipts: ReadonlySet<Receipt>): void {
+    for (let left = this.#waiting.size; left > 0; left--) {
+      const delivery = this.#waiting.shift() as OutgoingPublish;
+      if (delivery.receipt === null || !receipts.has(delivery.receipt))
+        this.#waiting.push(delivery);
+    }
+    this.#fill();
+  }
+
   /** Continues an exchange of an earlier connection with its PUBREL. */
   resumeRelease(id: number): void {
     const delivery = new OutgoingPublish(null, 2);
@@ -275,12 +285,14 @@ export class Outgoing {
   }
 
   #repeat(now: Millis): void {
-    const { ackWait } = this.#context.host.settings;
+    const { ackWait, hasAckWait } = this.#context.host.settings;
     // A client that has not read the first transmission gains nothing from a second.
     const isBacklogged = this.#client.link.queued > 0;
     let next = now + ackWait;
     const due: OutgoingPublish[] = [];
     for (const delivery of this.#inFlight.values()) {
+      // A worker would run its job twice.
+      if (delivery.copy === SHARED_COPY && !hasAckWait) continue;
       if (delivery.sentAt + ackWait > now) next = Math.min(next, delivery.sentAt + ackWait);
       else if (!isBacklogged) due.push(delivery);
     }

@@ -7,6 +7,9 @@
  * 3. If the rules that name the consumer deny it, no member of this consumer may receive it, and it is discarded.
  * 4. Otherwise it stays in the consumer, for members that are elsewhere or away. The readers whose rules have
  *    changed move to the consumer for their new rules, so that such messages do not fill their window.
+ *
+ * A stalled reader (see `share-holders.ts`) takes a message only after the other readers on this server, and
+ * after members on other servers have had a few chances.
  */
 import {
   copyOf,
@@ -16,6 +19,7 @@ import {
   type Link,
   type Message,
   replyOf,
+  type Subscription,
 } from "../../core/index.ts";
 import { textRange } from "../messages/publisher.ts";
 import { deliveryInfo } from "../store/feed.ts";
@@ -23,12 +27,15 @@ import type { Store } from "../store/store.ts";
 
 const ACK = textRange("");
 const NAK = textRange("-NAK");
+const IN_PROGRESS = textRange("+WPI");
 /** Further messages are not noted, and return to the group after `ack_wait`. */
 const MAX_HELD = 65_536;
 const MAX_OVERSIZED_DELIVERIES = 10;
+/** A stalled reader takes each fifth delivery of a message, because all members may be stalled. */
+const STALLED_TURN = 5;
 
-/** `notForMe`: the reader is leaving, or gets this message from another consumer. */
-export type Verdict = "wanted" | "denied" | "tooLarge" | "notForMe";
+/** `open`: the reader has it already. `notForMe`: the reader is leaving, or gets it from another consumer. */
+export type Verdict = "wanted" | "open" | "denied" | "tooLarge" | "notForMe";
 
 /** The consumer's delivery that `deliveryInfo` describes, and that the encoder has loaded. */
 export interface SharedMessage {
@@ -43,6 +50,7 @@ export interface SharedMessage {
 export interface GroupReader {
   /** Whether the consumer's name still describes the member's rules. */
   readonly isCurrent: boolean;
+  readonly isStalled: boolean;
   judge(message: SharedMessage): Verdict;
   take(message: SharedMessage): void;
   /** The member may not receive a message that stays in the consumer. */
@@ -54,6 +62,11 @@ const groups = new WeakMap<Store, Map<Latin1, ShareGroup>>();
 /** Acknowledges a delivery, or returns it to its group. */
 export function answer(store: Store, ackSubject: string, isDone: boolean): void {
   store.context.port.defer(() => store.send(ackSubject, isDone ? ACK : NAK));
+}
+
+/** Restarts the consumer's `ack_wait` for a delivery. */
+export function reportProgress(store: Store, ackSubject: string): void {
+  store.context.port.defer(() => store.send(ackSubject, IN_PROGRESS));
 }
 
 export class ShareGroup {
@@ -83,6 +96,12 @@ export class ShareGroup {
     return this.#held.size;
   }
 
+  /** Whether a member is known that could take over from a stalled one. */
+  get hasTaker(): boolean {
+    for (const { isStalled } of this.#readers) if (!isStalled) return true;
+    return this.#remoteMembers().length > 0;
+  }
+
   leave(reader: GroupReader): void {
     this.#readers.delete(reader);
     if (this.#readers.size > 0) return;
@@ -101,22 +120,28 @@ export class ShareGroup {
     store.rules.deliveredOver(source);
     const isDeniedByLink = store.rules.deniesDelivery(m, deliveryInfo);
     const message = { m, seq, subject, ackSubject, isDeniedByLink };
-    if (reader.judge(message) === "wanted") reader.take(message);
+    if (!reader.isStalled && reader.judge(message) === "wanted") reader.take(message);
     else this.#passOn(source, message);
   }
 
   #passOn(source: Link | null, message: SharedMessage): void {
     const denied: GroupReader[] = [];
-    let isTooLarge = false;
+    let [isTooLarge, isOpen] = [false, false];
+    let stalled: GroupReader | undefined;
     for (const reader of this.#readers) {
       const verdict = reader.judge(message);
       if (verdict === "denied") denied.push(reader);
       isTooLarge ||= verdict === "tooLarge";
+      isOpen ||= verdict === "open";
       if (verdict !== "wanted") continue;
-      // The readers take turns.
-      this.#readers.delete(reader);
-      this.#readers.add(reader);
-      return reader.take(message);
+      if (!reader.isStalled) return this.#give(reader, message);
+      stalled ??= reader;
+    }
+    if (stalled !== undefined || isOpen) {
+      const isOffered =
+        deliveryInfo.attempt % STALLED_TURN > 0 && this.#offerElsewhere(source, message);
+      if (!isOffered && stalled !== undefined) this.#give(stalled, message);
+      return;
     }
     if (isTooLarge) return this.#passOnOversized(source, message);
     if (denied.some(({ isCurrent }) => isCurrent)) answer(this.#store, message.ackSubject, true);
@@ -126,19 +151,38 @@ export class ShareGroup {
     }
   }
 
-  #passOnOversized(source: Link | null, { m, subject, ackSubject }: SharedMessage): void {
+  #give(reader: GroupReader, message: SharedMessage): void {
+    // The readers take turns.
+    this.#readers.delete(reader);
+    this.#readers.add(reader);
+    reader.take(message);
+  }
+
+  #passOnOversized(source: Link | null, message: SharedMessage): void {
+    const hasTries = deliveryInfo.attempt < MAX_OVERSIZED_DELIVERIES;
+    if (hasTries && this.#offerElsewhere(source, message)) return;
+    answer(this.#store, message.ackSubject, true);
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const text = `An MQTT shared subscription discards a message on ${goQuote(message.subject)}, and any others that exceed the maximum packet size of its members`;
+    this.#store.context.engine.log("warn", null, text);
+  }
+
+  #remoteMembers(): Subscription[] {
+    const subs = this.#store.account.sublist.match(this.#deliverSubject, []);
+    return subs.filter(({ link, queue }) => link.kind.isServer && queue !== "");
+  }
+
+  /** Returns false if no other server has a member. */
+  #offerElsewhere(source: Link | null, { m, ackSubject }: SharedMessage): boolean {
     const store = this.#store;
-    const { engine, port } = store.context;
-    const subs = store.account.sublist.match(this.#deliverSubject, []);
-    const remote = subs.filter(({ link, queue }) => link.kind.isServer && queue !== "");
-    if (remote.length === 0 || deliveryInfo.attempt >= MAX_OVERSIZED_DELIVERIES) {
-      answer(store, ackSubject, true);
-      if (this.#hasWarned) return;
-      this.#hasWarned = true;
-      const text = `An MQTT shared subscription discards a message on ${goQuote(subject)}, and any others that exceed the maximum packet size of its members`;
-      return engine.log("warn", null, text);
+    const { port } = store.context;
+    const remote = this.#remoteMembers();
+    if (remote.length === 0) return false;
+    if (source?.kind.isServer === true) {
+      answer(store, ackSubject, false);
+      return true;
     }
-    if (source?.kind.isServer === true) return answer(store, ackSubject, false);
     // A store prefers the members on its own server, so a returned message would only come back.
     const headerEnd = m.payloadStart + m.headerLength;
     const copy = {
@@ -148,6 +192,7 @@ export class ShareGroup {
       payload: copyOf(m.bytes, headerEnd, m.payloadStart + m.size),
     };
     port.defer(() => port.publishTo(store.account, remote, copy));
+    return true;
   }
 
   #returnHeld(): void {

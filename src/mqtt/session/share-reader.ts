@@ -27,10 +27,12 @@ import type { Filter } from "./filter.ts";
 import {
   answer,
   type GroupReader,
+  reportProgress,
   type SharedMessage,
   ShareGroup,
   type Verdict,
 } from "./share-group.ts";
+import { type Holder, ShareHolders, stalledPartOf } from "./share-holders.ts";
 import type { ShareMemory } from "./share-memory.ts";
 
 /** How long a group's queue is kept while no member is connected: at least and at most. */
@@ -87,15 +89,26 @@ interface ReaderEvents {
   finished(): void;
 }
 
-export class ShareReader implements GroupReader {
+/** A delivery that the member has not acknowledged. */
+interface Job {
+  readonly ackSubject: string;
+  readonly receipt: Receipt;
+  /** False while it waits for room in the client's window. */
+  isSent: boolean;
+}
+
+export class ShareReader implements GroupReader, Holder {
+  /** The member had open jobs for a whole interval between two reviews, and has acknowledged none since. */
+  isStalled = false;
   readonly name: string;
   readonly #member: Member;
   readonly #events: ReaderEvents;
   /** The consumer's filter, if it is the one for the member's present rules. */
   readonly #subjects: readonly string[];
-  /** The acknowledgement subjects of the open deliveries, by sequence. */
-  readonly #open = new Map<number, string>();
-  #openBytes = 0;
+  /** By sequence. */
+  readonly #open = new Map<number, Job>();
+  /** Since the last review, a job has ended or the first has arrived. */
+  #hasProgressed = false;
   #joined: { readonly sub: Subscription; readonly group: ShareGroup } | null = null;
   #state: "current" | "retired" | "finishing" | "finished" | "stopped" = "current";
   /** Later messages come from the member's next consumer. */
@@ -114,6 +127,14 @@ export class ShareReader implements GroupReader {
 
   get isFinishing(): boolean {
     return this.#state === "finishing";
+  }
+
+  get hasJobs(): boolean {
+    return this.#open.size > 0;
+  }
+
+  holds(seq: number): boolean {
+    return this.#open.has(seq);
   }
 
   /** Returns the consumer's info, or a tolerated error. */
@@ -171,28 +192,33 @@ export class ShareReader implements GroupReader {
     const member = this.#member;
     if (!member.isReading() || !this.#mayRead || seq > this.#lastSeq) return "notForMe";
     if (isDeniedByLink || !member.deliveries.mayShare(member.filter, subject)) return "denied";
+    if (this.#open.has(seq)) return "open";
     return member.deliveries.fits(member.filter) ? "wanted" : "tooLarge";
   }
 
   take({ m, seq, subject, ackSubject }: SharedMessage): void {
-    if (this.#open.has(seq)) return;
     const { store, filter, memory, deliveries } = this.#member;
     const size = deliveredSize(m, 1);
     // Each group's consumer has copied the message, even if it is skipped here.
     effort.steps += (size / BYTES_PER_STEP) | 0;
     if (!memory.admits(size, this.name, seq, ackSubject)) return;
-    this.#open.set(seq, ackSubject);
-    this.#openBytes += size;
+    if (this.#open.size === 0) {
+      ShareHolders.add(store, this.name, this);
+      this.#hasProgressed ||= !this.isStalled;
+    }
     let isWanted = true;
     const settled = (): void => {
       if (receipt.open > 0 || !this.#open.delete(seq)) return;
-      this.#openBytes -= size;
+      this.#hasProgressed = true;
+      this.isStalled = false;
       memory.release(size);
       answer(store, ackSubject, isWanted);
       if (this.#state === "finished" && this.#open.size === 0) this.#events.finished();
     };
-    const mayBeSent = (): boolean => (isWanted = deliveries.mayShare(filter, subject));
+    const mayBeSent = (): boolean => (job.isSent = isWanted = deliveries.mayShare(filter, subject));
     const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled }, mayBeSent };
+    const job: Job = { ackSubject, receipt, isSent: false };
+    this.#open.set(seq, job);
     deliveries.takeShared(filter, m, receipt);
     receipt.open--;
     settled();
@@ -202,13 +228,40 @@ export class ShareReader implements GroupReader {
     if (this.#state === "current") this.#events.outdated();
   }
 
+  review(): number {
+    const { store } = this.#member;
+    this.isStalled = this.hasJobs && !this.#hasProgressed;
+    this.#hasProgressed = false;
+    if (this.isStalled && this.#joined?.group.hasTaker !== false) this.returnUnsent();
+    const jobs = [...this.#open.values()];
+    if (!store.context.host.settings.hasAckWait)
+      for (const { ackSubject } of jobs) reportProgress(store, ackSubject);
+    return this.isStalled ? jobs.filter(({ isSent }) => isSent).length : 0;
+  }
+
+  returnUnsent(): void {
+    const unsent = this.isStalled ? [...this.#open.values()].filter(({ isSent }) => !isSent) : [];
+    if (unsent.length === 0) return;
+    this.#return(unsent);
+    this.#member.deliveries.outgoing.withdraw(new Set(unsent.map(({ receipt }) => receipt)));
+    if (this.#state === "finished" && this.#open.size === 0) this.#events.finished();
+  }
+
   leave(): void {
-    const { store, memory } = this.#member;
     this.#stop();
-    for (const ackSubject of this.#open.values()) answer(store, ackSubject, false);
-    this.#open.clear();
-    memory.release(this.#openBytes);
-    this.#openBytes = 0;
+    this.#return([...this.#open.values()]);
+    ShareHolders.of(this.#member.store, this.name)?.remove(this);
+  }
+
+  #return(jobs: readonly Job[]): void {
+    const { store, memory } = this.#member;
+    let size = 0;
+    for (const { ackSubject, receipt } of jobs) {
+      this.#open.delete(receipt.seq);
+      size += receipt.size;
+      answer(store, ackSubject, false);
+    }
+    memory.release(size);
   }
 
   /** A change of permissions closes the subscriptions that are no longer allowed. */
@@ -235,8 +288,16 @@ export class ShareReader implements GroupReader {
     const member = this.#member;
     if (!this.#mayRead) member.store.context.port.defer(() => this.#stop());
     if (!member.isReading() || !deliveryInfo.read(source, m, MESSAGES)) return 0;
+    if (deliveryInfo.attempt > 1 && this.#isKept(deliveryInfo.seq)) return 1;
     group.receive(this, source, m, () => member.deliveries.loadShared(member.filter, m));
     return 1;
+  }
+
+  /** Whether a member on this server has the job, and its reports have only failed to reach the consumer. */
+  #isKept(seq: number): boolean {
+    const { store } = this.#member;
+    if (store.context.host.settings.hasAckWait) return false;
+    return ShareHolders.of(store, this.name)?.holds(seq) === true;
   }
 
   /** The client can still acknowledge the open deliveries. */
@@ -264,7 +325,8 @@ export class ShareReader implements GroupReader {
       return false;
     }
     const window = config?.max_ack_pending ?? Infinity;
-    const needed = store.context.host.settings.maxAckPending + group.heldCount;
+    const needed =
+      store.context.host.settings.maxAckPending + stalledPartOf(info) + group.heldCount;
     if (open < window || needed <= window) return false;
     const widened = { ...wholeConfigOf(info), max_ack_pending: needed + group.heldCount };
     const request = { stream_name: MESSAGES.name, config: widened, action: "update" };

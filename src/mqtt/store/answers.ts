@@ -9,7 +9,12 @@ const ANSWER = struct("ApiResponse", {
   subject: string,
   created: string,
   ts: string,
-  config: struct("Config", { allow_msg_ttl: bool, subjects: listOf(string), max_ack_pending: int }),
+  config: struct("Config", {
+    allow_msg_ttl: bool,
+    subjects: listOf(string),
+    max_ack_pending: int,
+    metadata: json.mapOf(string),
+  }),
   state: struct("StreamState", { last_seq: uint64, messages: uint64 }),
   message: struct("StoredMsg", { subject: string, seq: uint64, hdrs: string, data: string }),
   delivered: struct("SequenceInfo", { consumer_seq: uint64, stream_seq: uint64 }),

@@ -168,6 +168,7 @@ export class MqttService implements MqttHost {
     const usualTimeout = authenticator.required("MQTT") ? own.authTimeout : CONNECT_TIMEOUT;
     return {
       ...withMqttDefaults(options),
+      hasAckWait: options.ackWait > 0,
       authTimeout: options.authorization?.timeout || usualTimeout,
     };
   }

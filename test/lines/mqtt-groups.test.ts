@@ -1,0 +1,156 @@
+/** A `$share` group runs each job once, however long its members take. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { MqttSite, type Worker } from "./mqtt-site.ts";
+import { MINUTE, SECOND } from "./site.ts";
+import { run } from "./virtual-time.ts";
+
+const { Client } = await import("./client.ts");
+const { bytes, u16 } = await import("../server/mqtt/client.ts");
+
+const GROUP = "$share/workers/job";
+const WINDOW = "max_ack_pending: 8";
+const NEVER = Infinity;
+const ONE_AT_A_TIME = { v5: true, properties: bytes(0x21) + u16(1) };
+
+const sorted = (...lists: number[][]): number[] => lists.flat().sort((a, b) => a - b);
+const gotBy = (workers: Worker[]): number[] => sorted(...workers.map(({ got }) => got));
+
+async function windowOf(site: MqttSite): Promise<number> {
+  const list = await new Client(site.server("hub")).api("CONSUMER.LIST.$MQTT_msgs");
+  return Number(/"max_ack_pending":(\d+)/.exec(JSON.stringify(list))?.[1]);
+}
+
+for (const places of [
+  ["hub", "hub", "hub"],
+  ["a", "b", "b"],
+  ["hub", "a", "b"],
+])
+  for (const [kind, login] of [
+    ["MQTT 3", {}],
+    ["Receive Maximum 1", ONE_AT_A_TIME],
+  ] as const)
+    test(`slow members at ${places.join(", ")} get each job once (${kind})`, async (t) => {
+      const site = await MqttSite.start(t, places, WINDOW);
+      const workers: Worker[] = [];
+      for (const place of places) workers.push(await site.worker(place, GROUP, 45 * SECOND, login));
+      const jobs = await site.publish(16);
+      await run(13 * MINUTE);
+      deepEqual(gotBy(workers), jobs);
+      equal(await windowOf(site), 8);
+    });
+
+for (const place of ["hub", "a"])
+  for (const [kind, login] of [
+    ["MQTT 3", {}],
+    ["Receive Maximum 1", ONE_AT_A_TIME],
+  ] as const)
+    test(`a single slow member at ${place} gets its backlog once and in order (${kind})`, async (t) => {
+      const site = await MqttSite.start(t, [place], WINDOW);
+      const worker = await site.worker(place, GROUP, 40 * SECOND, login);
+      const jobs = await site.publish(20);
+      await run(14 * MINUTE);
+      deepEqual(worker.got, jobs);
+    });
+
+for (const [from, to] of [
+  ["hub", "hub"],
+  ["hub", "a"],
+  ["a", "b"],
+] as const)
+  test(`the old jobs of a member at ${from} go to one at ${to} as soon as it leaves`, async (t) => {
+    const site = await MqttSite.start(t, [from, to]);
+    const leaver = await site.worker(from, GROUP, NEVER);
+    const jobs = await site.publish(10);
+    const other = await site.worker(to, GROUP, 0);
+    await run(5 * MINUTE);
+    deepEqual([leaver.got, other.got], [jobs, []]);
+    leaver.leave();
+    await run(SECOND);
+    deepEqual(sorted(other.got), jobs);
+  });
+
+test("the jobs of a member whose server falls silent go to another within 30 s", async (t) => {
+  const site = await MqttSite.start(t, ["a"]);
+  const lost = await site.worker("a", GROUP, NEVER);
+  const jobs = await site.publish(10);
+  const other = await site.worker("hub", GROUP, 0);
+  await run(2 * MINUTE);
+  deepEqual([lost.got, other.got], [jobs, []]);
+  site.lineOf("a").isOn = false;
+  await run(31 * SECOND);
+  deepEqual(sorted(other.got), jobs);
+});
+
+test("an outage of the link moves no job between the members of one server", async (t) => {
+  const site = await MqttSite.start(t, ["a"]);
+  const workers = [await site.worker("a", GROUP, NEVER), await site.worker("a", GROUP, NEVER)];
+  const jobs = await site.publish(20);
+  await run(SECOND);
+  site.lineOf("a").up.stall(45 * SECOND);
+  await run(3 * MINUTE);
+  deepEqual(gotBy(workers), jobs);
+});
+
+for (const [stuckAt, place] of [
+  [["hub"], "hub"],
+  [["hub", "hub", "hub"], "hub"],
+  [["hub"], "a"],
+  [["a"], "hub"],
+  [["a", "b"], "c"],
+] as const)
+  for (const [kind, login] of [
+    ["MQTT 3", {}],
+    ["Receive Maximum 1", ONE_AT_A_TIME],
+  ] as const)
+    test(`members at ${stuckAt.join(", ")} that never acknowledge do not stop one at ${place} (${kind})`, async (t) => {
+      const site = await MqttSite.start(t, [...stuckAt, place], WINDOW);
+      const stuck: Worker[] = [];
+      for (const name of stuckAt) stuck.push(await site.worker(name, GROUP, NEVER, login));
+      const jobs = await site.publish(100);
+      await run(5 * MINUTE);
+      const working = await site.worker(place, GROUP, 10);
+      jobs.push(...(await site.publish(100)));
+      await run(3 * MINUTE);
+      deepEqual(gotBy([...stuck, working]), jobs);
+      ok(stuck.every(({ got }) => got.length <= 8));
+      for (const worker of stuck) worker.leave();
+      await run(MINUTE);
+      deepEqual(sorted(working.done), jobs);
+      equal(await windowOf(site), 8);
+    });
+
+test("a member that has stopped acknowledging gets no new jobs while another works", async (t) => {
+  const site = await MqttSite.start(t, []);
+  const stuck = await site.worker("hub", GROUP, NEVER);
+  const first = await site.publish(1);
+  const working = await site.worker("hub", GROUP, 10);
+  await run(20 * SECOND);
+  const later = await site.publish(50);
+  await run(SECOND);
+  deepEqual([stuck.got, working.got], [first, later]);
+});
+
+for (const [from, to] of [
+  ["hub", "hub"],
+  ["hub", "a"],
+  ["a", "hub"],
+] as const)
+  test(`with ack_wait, an open job at ${from} moves on to ${to} after it`, async (t) => {
+    const site = await MqttSite.start(t, [from, to], 'ack_wait: "40s"');
+    await site.worker(from, GROUP, NEVER, { v5: true });
+    const jobs = await site.publish(10);
+    const other = await site.worker(to, GROUP, 0);
+    await run(35 * SECOND);
+    deepEqual(other.got, []);
+    await run(3 * SECOND);
+    deepEqual(sorted(other.got), jobs);
+  });
+
+test("with ack_wait, a single MQTT 3 member gets an open job again", async (t) => {
+  const site = await MqttSite.start(t, [], 'ack_wait: "40s"');
+  const worker = await site.worker("hub", GROUP, NEVER);
+  await site.publish(1);
+  await run(MINUTE);
+  deepEqual(worker.got, [1, 1]);
+});

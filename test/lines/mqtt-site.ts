@@ -1,0 +1,134 @@
+/** MQTT servers that share the store of a hub, and workers that take time, all on virtual time. */
+import type { TestContext } from "node:test";
+import type { FrondServer } from "../../src/server/server.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
+import type { Client, Login } from "../server/mqtt/client.ts";
+import type { Line } from "./line.ts";
+import { type Accept, connectOver, SECOND, startSimulated, stopAll } from "./site.ts";
+import { clock, run, runUntil } from "./virtual-time.ts";
+
+const mqtt = await import("../server/mqtt/client.ts");
+const lines = await import("./line.ts");
+
+export class MqttSite {
+  readonly #servers = new Map<string, FrondServer>();
+  readonly #lines = new Map<string, Line>();
+  readonly #log: string[] = [];
+  #accept: Accept | undefined;
+  #published = 0;
+
+  /** Starts the hub, and a leaf node for each other name. `block` goes into each `mqtt` block. */
+  static async start(t: TestContext, names: string[], block = "", more = ""): Promise<MqttSite> {
+    const site = new MqttSite();
+    t.after(() => {
+      for (const line of site.#lines.values()) line.reset();
+      return stopAll([...site.#servers.values()], site.#log);
+    });
+    const hub = "jetstream { domain: hub }, leafnodes { port: 7422, no_advertise: true }";
+    const leaf = 'leafnodes { remotes: [{ url: "nats://hub:7422" }] }';
+    for (const name of new Set(["hub", ...names])) {
+      const own = name === "hub" ? hub : leaf;
+      await site.#start(name, `${own}\n${more}\nmqtt { port: 1883, js_domain: hub\n${block}\n}`);
+    }
+    await run(5 * SECOND);
+    return site;
+  }
+
+  server(name: string): FrondServer {
+    return this.#servers.get(name) as FrondServer;
+  }
+
+  lineOf(name: string): Line {
+    return this.#lines.get(name) as Line;
+  }
+
+  async connect(name: string, login: Login = {}): Promise<Client> {
+    const client = mqtt.Client.open({ inner: this.server(name) } as never, login.v5);
+    client.send(mqtt.connectPacket(login));
+    await run(SECOND);
+    await client.next(mqtt.CONNACK);
+    return client;
+  }
+
+  /** `pace` is the time for one job, or Infinity for a worker that never acknowledges. */
+  async worker(name: string, filter: string, pace: number, login: Login = {}): Promise<Worker> {
+    const client = await this.connect(name, login);
+    const worker = new Worker(client, pace);
+    if (client.received.charCodeAt(2) === 1) return worker;
+    const properties = login.v5 === true ? mqtt.bytes(0) : "";
+    client.send(mqtt.packet(0x82, mqtt.u16(1) + properties + mqtt.field(filter) + mqtt.bytes(1)));
+    await run(3 * SECOND);
+    return worker;
+  }
+
+  /** Publishes numbered jobs on `job` at the hub, and returns their numbers. */
+  async publish(count: number): Promise<number[]> {
+    const client = await this.connect("hub");
+    const jobs = Array.from({ length: count }, () => ++this.#published);
+    for (const job of jobs)
+      client.send(mqtt.packet(0x32, `${mqtt.field("job")}${mqtt.u16(job)}<${job}>`));
+    await runUntil(() => client.received.length === 4 * (count + 1), SECOND);
+    client.drop();
+    return jobs;
+  }
+
+  async #start(name: string, config: string): Promise<void> {
+    const line = new lines.Line({ up: 10_000, roundTrip: 80 }, new Random(1));
+    this.#lines.set(name, line);
+    const server = await startSimulated(`server_name: ${name}\n${config}`, {
+      log: this.#log,
+      listen: (_, port, accept) => void (port === 7422 && (this.#accept = accept)),
+      connect: (_, { timeoutMs }) => connectOver(line, timeoutMs, this.#accept),
+    });
+    this.#servers.set(name, server);
+  }
+}
+
+/** Handles one job after another, and acknowledges each afterwards. */
+export class Worker {
+  /** Every job that has arrived, with repeats. */
+  readonly got: number[] = [];
+  readonly done: number[] = [];
+  readonly #client: Client;
+  readonly #pace: number;
+  #freeAt = 0;
+  #hasLeft = false;
+  #read = 0;
+
+  constructor(client: Client, pace: number) {
+    this.#client = client;
+    this.#pace = pace;
+    const take = client.take.bind(client);
+    client.take = (chunk) => {
+      take(chunk);
+      this.#readJobs();
+    };
+    this.#readJobs();
+  }
+
+  get open(): number[] {
+    return this.got.filter((job) => !this.done.includes(job));
+  }
+
+  leave(): void {
+    this.#hasLeft = true;
+    this.#client.drop();
+  }
+
+  #readJobs(): void {
+    const client = this.#client;
+    const packet = client.v5 ? /job(.)(.).<(\d+)>/gs : /job(.)(.)<(\d+)>/gs;
+    packet.lastIndex = this.#read;
+    for (const { 0: whole, 1: high, 2: low, 3: job, index } of client.received.matchAll(packet)) {
+      this.#read = index + whole.length;
+      this.got.push(Number(job));
+      if (this.#pace === Infinity) continue;
+      this.#freeAt = Math.max(this.#freeAt, clock.now) + this.#pace;
+      clock.after(this.#freeAt - clock.now, () => {
+        if (this.#hasLeft) return;
+        this.done.push(Number(job));
+        client.send(mqtt.packet(0x40, `${high}${low}`));
+      });
+    }
+  }
+}
