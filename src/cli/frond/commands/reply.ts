@@ -51,7 +51,8 @@ export function addReply(program: Command): void {
     .option("--echo", "Answer with the request's own body and headers")
     .option(
       "--command <command>",
-      "Start this program for each request, and answer with what it prints",
+      "Start this program for each request, and answer with what it prints. " +
+        "It gets the payload as text, so binary data is changed; on Linux, it cannot start for a payload above 131 kB",
     )
     .option(
       "-q, --queue <name>",
