@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { connectAsync } from "mqtt";
-import { namesInFile } from "../../src/cli/frond/text/names.ts";
+import { namesInFile } from "../../src/office/setup/groups/name-list.ts";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { FleetManager } from "../../src/office/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";

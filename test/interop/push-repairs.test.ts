@@ -38,7 +38,8 @@ async function fetchesOfCheck(site: Site): Promise<number> {
     const { devices } = await fleet.list();
     const fetches = nc.subscribe("$JS.API.DIRECT.GET.READINGS");
     const config = new DeviceConfig(FleetFolder.open(`${site.dir}/acme`));
-    deepEqual((await checkReadings(fleet.api, config, devices)).warnings, []);
+    for (const { config: own } of config.chosenGroups)
+      deepEqual((await checkReadings(fleet.api, config, own.managed, devices)).warnings, []);
     await nc.flush();
     return fetches.getReceived();
   } finally {

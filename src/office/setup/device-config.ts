@@ -1,199 +1,188 @@
 /** The devices' configuration as it now stands in the fleet's folder, with its serial. `issue` and `push` share it. */
-import { X509Certificate } from "node:crypto";
-import { posix } from "node:path";
-import { formatProblem, mistakeWarnings, type Options } from "../../config/index.ts";
-import {
-  checkChange,
-  configHash,
-  serialOf,
-  isCredentialsName,
-  withSerial,
-} from "../../fleet/contract/change.ts";
+import { messageOf, printable } from "../../core/index.ts";
+import { withSerial } from "../../fleet/contract/change.ts";
 import type { StreamDevice } from "../../fleet/contract/rows.ts";
-import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
-import { type Managed, managedOf } from "../../server/node/fleet/config-rules.ts";
+import type { Managed } from "../../server/node/fleet/config-rules.ts";
 import { nodeHost } from "../../server/node/host.ts";
-import { querySystem } from "../../server/node/system-query.ts";
-import { namedFiles } from "../../config/named-files.ts";
+import { groupBy } from "../manager/group-by.ts";
+import { someOf } from "../manager/words.ts";
+import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "./archive.ts";
 import { SetupError } from "./errors.ts";
-import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "./signing.ts";
-import {
-  DEVICE_CONF,
-  DEVICE_CREDS,
-  type Files,
-  MANAGED,
-  readArchive,
-  SERVER_CONF,
-} from "./archive.ts";
 import type { FleetFolder } from "./folder.ts";
-import { authorityFile, CONFIG_KEY, trustedAuthorities } from "./office.ts";
-import { loadPacked, unpackedWarnings } from "./packed-config.ts";
-import { type Hub, hubUrls } from "./plan.ts";
+import { GroupConfig, type Shared } from "./groups/group-config.ts";
+import { type Group, GROUPS, Groups } from "./groups/groups.ts";
+import { hashOf, History } from "./groups/history.ts";
+import { Membership } from "./groups/membership.ts";
+import { CONFIG_KEY } from "./office.ts";
+import { type ConfigKey, readConfigKey, signChange } from "./signing.ts";
 import { deviceServerConf } from "./templates.ts";
 
-/** Keeps each text that was issued or pushed, as `SERIAL.conf`. */
-const HISTORY = "history";
+const sha256 = (value: unknown): string => nodeHost().sha256(JSON.stringify(value));
 
-const hashOf = (text: string): string => configHash(text, (one) => nodeHost().sha256(one));
+/** A group that has chosen devices. The name "" stands for the devices in no group. */
+export interface ChosenGroup {
+  readonly name: string;
+  readonly config: GroupConfig;
+  /** The first serial with the group's present content. */
+  readonly since: number;
+  /** Whether any device of the fleet is in the group. */
+  readonly has: (device: string) => boolean;
+}
 
 export class DeviceConfig {
-  readonly managed: Managed;
+  readonly groups: Groups;
+  readonly chosenGroups: readonly ChosenGroup[];
   readonly warnings: readonly string[];
   readonly #folder: FleetFolder;
-  readonly #text: string;
-  readonly #ports: string;
-  readonly #configKeys: readonly string[];
-  /** The other files that `device.conf` names, except the device's own login. */
-  readonly #files: Files;
+  readonly #shared: Shared;
+  readonly #chosen: readonly string[];
+  readonly #history: History;
+  readonly #membership: Membership;
+  /** Each group's configuration, or the reason why it does not load. */
+  readonly #configs = new Map<string, GroupConfig | string>();
+  readonly #hashes = new Map<string, string>();
   readonly #hash: string;
-  /** The earlier texts that have been loaded. */
-  readonly #earlier = new Map<string, Managed>();
+  #hasChanged: boolean;
+  #key: ConfigKey | undefined;
 
-  /** Throws if a device could not use the files. */
-  constructor(folder: FleetFolder) {
+  /** Throws if a `chosen` device could not use the files. In a fleet without groups, that holds for any device. */
+  constructor(folder: FleetFolder, chosen: readonly string[] = []) {
     this.#folder = folder;
-    const [path, portsPath] = [folder.path("device.conf"), folder.path("device-ports.conf")];
-    this.#text = folder.read("device.conf");
-    this.#ports = folder.read("device-ports.conf");
-    const { options, warnings, origin } = loadPacked(
-      "device",
-      {
-        [SERVER_CONF]: deviceServerConf(folder.record, "device", this.#ports),
-        [DEVICE_CONF]: this.#text,
-      },
-      { [SERVER_CONF]: [portsPath, this.#ports], [DEVICE_CONF]: [path, this.#text] },
-    );
-    this.warnings = [...warnings.map(formatProblem), ...mistakeWarnings(origin.places)].map(
-      (text) => text.replace(DEVICE_CONF, () => path),
-    );
-    this.warnings = this.warnings.concat(missedChanges(folder, options));
-    this.#configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
-    if (this.#configKeys.length === 0)
-      throw new SetupError(`${path} needs a remote with fleet { config_keys }`);
-    this.managed = managedOf({ options, origin });
-    this.#files = filesToPack(folder, options);
-    const packed = [DEVICE_CREDS, ...Object.keys(this.#files).map((name) => `${MANAGED}/${name}`)];
-    this.warnings = this.warnings.concat(unpackedWarnings(options, packed, "each device"));
-    checkChange({ serial: 1, key: "", config: this.#text, files: this.#files });
-    this.#hash = nodeHost().sha256(JSON.stringify([this.#text, this.#files]));
+    this.#chosen = chosen;
+    this.#shared = { text: folder.read("device.conf"), ports: folder.read("device-ports.conf") };
+    this.#history = new History(folder, this.#shared);
+    this.groups = new Groups(folder);
+    for (const group of [null, ...this.groups.all]) this.#load(group);
+    const { config } = folder.record;
+    this.#membership = new Membership(this.groups, config?.groups);
+    // An office with 0.10.0 ignores groups. It sees another hash, and so takes a new serial for its text.
+    this.#hash = this.hasGroups ? sha256([...this.#hashes]) : (this.#hashes.get("") as string);
+    this.#hasChanged =
+      config !== undefined && (config.hash !== this.#hash || this.#membership.hasMoves);
+    const byGroup = this.hasGroups
+      ? groupBy(chosen, (device) => this.#groupOf(device))
+      : new Map([["", chosen]]);
+    this.chosenGroups = [...byGroup].map(([name, devices]) => ({
+      name,
+      config: this.#configOf(name, devices),
+      since: this.#membership.unchangedSince(name, this.#hashes.get(name) ?? "") ?? this.serial,
+      has: (device) => this.groups.nameOf(device) === name,
+    }));
+    this.warnings = this.chosenGroups.flatMap((one) => one.config.warnings);
+    if (this.hasGroups) this.warnings = [...new Set([...this.groups.warnings, ...this.warnings])];
   }
 
-  /** Whether the content differs from the last that was issued or pushed. */
+  get hasGroups(): boolean {
+    return this.groups.all.length > 0;
+  }
+
+  /** Whether a text, or a device's group, differs from the last that was issued or pushed. */
   get hasChanged(): boolean {
-    const { config } = this.#folder.record;
-    return config !== undefined && config.hash !== this.#hash;
+    return this.#hasChanged;
   }
 
   get serial(): number {
     return (this.#folder.record.config?.serial ?? 0) + Number(this.hasChanged);
   }
 
-  get textHash(): string {
-    return hashOf(this.#text);
+  textHashOf(device: string): string {
+    return hashOf(this.#configFor(device).textOf(device));
   }
 
   /** The configuration that a device runs, if the folder has its text and that still loads. */
-  async runningOn({ name, config = 0, config_hash: hash }: StreamDevice): Promise<Managed | null> {
-    const [folder, file] = [this.#folder, `${HISTORY}/${config}.conf`];
-    try {
-      const text = folder.has(file)
-        ? folder.read(file)
-        : ((await readArchive(folder.path(`devices/${name}.tar`))).files[DEVICE_CONF] ?? "");
-      if (hash === undefined ? serialOf(text) !== config : hashOf(text) !== hash) return null;
-      const files = {
-        [SERVER_CONF]: deviceServerConf(folder.record, "device", this.#ports),
-        [DEVICE_CONF]: text,
-      };
-      const managed = this.#earlier.get(text) ?? managedOf(loadPacked("device", files));
-      this.#earlier.set(text, managed);
-      return managed;
-    } catch {
-      return null;
-    }
+  runningOn(device: StreamDevice): Promise<Managed | null> {
+    return this.#history.runningOn(device);
   }
 
   /** Call this before the content leaves the folder, so that no serial ever stands for two contents. */
   commit(serial = this.serial): void {
-    makeFoldersDurably(this.#folder.path(HISTORY));
-    this.#folder.write(`${HISTORY}/${serial}.conf`, withSerial(this.#text, serial));
-    this.#folder.update({ config: { serial, hash: this.#hash, files: Object.keys(this.#files) } });
+    const before = this.#folder.record.config;
+    const loaded = [...this.#configs.values()].filter((one) => typeof one !== "string");
+    const groups = this.hasGroups && {
+      groups: this.#membership.next(this.#hashes, this.#chosen, serial, serial !== before?.serial),
+    };
+    // The devices of a group that does not load keep the files that they have.
+    const hasFault = this.groups.all.some(
+      ({ name }) => typeof this.#configs.get(name) === "string",
+    );
+    const files = loaded.flatMap((one) => Object.keys(one.files));
+    if (hasFault) files.push(...(before?.files ?? []));
+    this.#history.write(serial, loaded);
+    this.#folder.update({
+      config: { serial, hash: this.#hash, files: [...new Set(files)], ...groups },
+    });
+    this.#hasChanged = false;
   }
 
-  filesOf(name: string, credentials: string): Files {
-    const named = Object.entries(this.#files).map(([file, text]) => [`${MANAGED}/${file}`, text]);
+  filesOf(device: string, credentials: string): Files {
+    const config = this.#configFor(device);
+    const named = Object.entries(config.files).map(([file, text]) => [`${MANAGED}/${file}`, text]);
     return {
-      [SERVER_CONF]: deviceServerConf(this.#folder.record, name, this.#ports),
-      [DEVICE_CONF]: withSerial(this.#text, this.serial),
+      [SERVER_CONF]: deviceServerConf(this.#folder.record, device, this.#shared.ports),
+      [DEVICE_CONF]: withSerial(config.textOf(device), this.serial),
       [DEVICE_CREDS]: credentials,
       ...Object.fromEntries(named),
     };
   }
 
-  /** Throws unless the configuration keeps the folder's key. */
+  /** Throws unless the chosen devices' configurations keep the folder's key. */
   signingKey(): ConfigKey {
     const folder = this.#folder;
     const key = readConfigKey(folder.path(CONFIG_KEY));
-    if (this.#configKeys.includes(key.publicKey)) return key;
+    const other = this.chosenGroups.find(
+      ({ config }) => !config.configKeys.includes(key.publicKey),
+    );
+    if (other === undefined) return key;
+    const forGroup = other.name === "" ? "" : printable(` for the group ${other.name}`);
     throw new SetupError(
-      `config_keys in ${folder.path("device.conf")} must list ${key.publicKey}, the key of ${folder.path(CONFIG_KEY)}`,
+      `config_keys in ${folder.path("device.conf")} must list ${key.publicKey}${forGroup}, the key of ${folder.path(CONFIG_KEY)}`,
     );
   }
 
-  sign(serial: number, guard: boolean): string {
-    const paths = Object.keys(this.#files).map((name) => this.#folder.path(name));
-    return signChange(this.signingKey(), serial, this.#text, paths, guard);
+  sign(device: string, serial: number, guard: boolean): string {
+    const config = this.#configFor(device);
+    const paths = Object.keys(config.files).map((name) => this.#folder.path(name));
+    this.#key ??= this.signingKey();
+    return signChange(this.#key, serial, config.textOf(device), paths, guard);
   }
-}
 
-/** `create` leaves an edited file alone, so the file can miss a new address or authority. */
-function missedChanges(folder: FleetFolder, options: Options): string[] {
-  const { record } = folder;
-  const path = folder.path("device.conf");
-  const urls = options.leafnodes.remotes.flatMap((remote) => remote.urls);
-  const dials = ({ host }: Hub): boolean => urls.some((url) => url.host === host);
-  const files = namedFiles(options).map((file) => posix.basename(file.path));
-  const former = trustedAuthorities(folder)
-    .slice(0, -1)
-    .map(authorityFile)
-    .find((name) => files.includes(name));
-  return [
-    record.formerHubs.some(dials) &&
-      !record.hubs.every(dials) &&
-      `${path} still has the hub's former address. Set urls: ${JSON.stringify(hubUrls(record, record.ports.leafPort))}`,
-    former !== undefined &&
-      `${path} still trusts the former authority ${former}. Set ca_file: "${authorityFile(record.authority)}"`,
-  ].filter((text) => text !== false);
-}
-
-/** The certificates that the remotes name without a folder. Any other file is already on the devices. */
-function filesToPack(folder: FleetFolder, options: Options): Files {
-  const files: Record<string, string> = {};
-  // Their order is part of the hash that `fleet.json` keeps, with the authority first.
-  const named = namedFiles(options).sort((a, b) => a.at.join().localeCompare(b.at.join(), "en"));
-  for (const { path, at } of named) {
-    const name = posix.basename(path);
-    const isBeside = at[1] === "remotes" && posix.basename(posix.dirname(path)) === MANAGED;
-    if (!isBeside || name === posix.basename(DEVICE_CREDS)) continue;
-    const read = (): string => readNamed(folder, name);
-    // Each site may have its own file for its proxy, and its own list of certificates.
-    if (!at.includes("proxy") && !at.includes("certs")) files[name] = read();
-    else if (querySystem(() => !read().includes("PRIVATE KEY"), false)) files[name] = read();
+  /** A fault is kept for later, because it must stop only the commands for that group's devices. */
+  #load(group: Group | null): void {
+    const name = group?.name ?? "";
+    try {
+      const config = new GroupConfig(this.#folder, this.#shared, group);
+      this.#configs.set(name, config);
+      this.#hashes.set(name, sha256([config.text, config.files]));
+    } catch (error) {
+      this.#configs.set(name, messageOf(error));
+      this.#hashes.set(name, "");
+    }
   }
-  return files;
-}
 
-function readNamed(folder: FleetFolder, name: string): string {
-  const names = `${folder.path("device.conf")} names ${name}`;
-  if (isCredentialsName(name))
+  #groupOf(device: string): string {
+    const name = this.groups.nameOf(device);
+    if (name !== null) return name;
+    const lists = this.groups.of(device).map(({ list }) => this.#folder.path(list));
     throw new SetupError(
-      `${names}, but all devices share that file, and each has its own login in device.creds`,
+      printable(`${device} is in more than one group. Keep it in only one of ${lists.join(", ")}`),
     );
-  if (!folder.has(name)) throw new SetupError(`${names}, which is not in ${folder.dir}`);
-  const text = readChangeFile(folder.path(name));
-  try {
-    void new X509Certificate(text);
-  } catch {
-    throw new SetupError(`${names}, which is not a certificate`);
   }
-  return text;
+
+  #configFor(device: string): GroupConfig {
+    return this.#configOf(this.#groupOf(device), [device]);
+  }
+
+  #configOf(name: string, devices: readonly string[]): GroupConfig {
+    const [folder, config] = [this.#folder, this.#configs.get(name) ?? ""];
+    if (typeof config !== "string") return config;
+    const group = this.groups.all.find((one) => one.name === name);
+    const heading =
+      group === undefined
+        ? `a device in no group gets ${folder.path("device.conf")} alone, which does not load. Add the name to a list in ${folder.path(GROUPS)}, or correct the file`
+        : `the group's ${folder.path(group.conf)} does not load with ${folder.path("device.conf")}`;
+    const lines = this.hasGroups
+      ? [printable(`${someOf(devices)}: ${heading}:`), config]
+      : [config];
+    throw new SetupError([...lines, ...(group ? [] : this.groups.warnings)].join("\n"));
+  }
 }

@@ -16,6 +16,17 @@ const RECORD = "fleet.json";
 const VERSION = 1;
 const LOCK_PAUSE = 200;
 
+/** A group as it was last issued or pushed. The name "" stands for the devices in no group. */
+export interface GroupRecord {
+  readonly name: string;
+  /** The hash of its text and files, or "" if they did not load. */
+  readonly hash: string;
+  /** The first serial with that hash, or the last one with which a device moved into the group. */
+  readonly since: number;
+  /** Its devices' names, separated by spaces to keep the record small. */
+  readonly devices: string;
+}
+
 export interface FleetRecord extends Plan {
   /** The account's public key, once its logins are complete. */
   readonly account?: string;
@@ -30,6 +41,8 @@ export interface FleetRecord extends Plan {
     readonly serial: number;
     readonly hash: string;
     readonly files?: readonly string[];
+    /** Absent in a fleet without groups. */
+    readonly groups?: readonly GroupRecord[];
   };
   /** The date of the account JWT that the hubs last got, in seconds. */
   readonly accountDate?: number;
@@ -50,10 +63,21 @@ export function readRecord(dir: string): FleetRecord | null {
     ["hubs", "formerHubs", "certificateNames", "subjects", "keys"].every((key) =>
       Array.isArray(record[key]),
     ) &&
-    ["name", "ports", "authority", "generated", "packed"].every((key) => key in record);
+    ["name", "ports", "authority", "generated", "packed"].every((key) => key in record) &&
+    areGroups(membersOf(record["config"])["groups"] ?? []);
   if (!isWhole) throw new SetupError(`${path} is damaged: restore it from your backup`);
   return record as unknown as FleetRecord;
 }
+
+const areGroups = (value: unknown): boolean =>
+  Array.isArray(value) &&
+  value
+    .map(membersOf)
+    .every(
+      ({ name, hash, since, devices }) =>
+        [name, hash, devices].every((one) => typeof one === "string") &&
+        Number.isSafeInteger(since),
+    );
 
 /** Two commands could otherwise give one device two keys, or two configurations one serial. */
 export async function withLock<T>(

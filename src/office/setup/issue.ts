@@ -39,7 +39,7 @@ export interface IssuePlan {
 
 export interface IssueReport {
   readonly added: AddReport;
-  /** Whether `device.conf` differs from the one that installed devices have. */
+  /** Whether the configuration differs from the one that installed devices have. */
   readonly needsPush: boolean;
 }
 
@@ -54,15 +54,15 @@ export function withIssuePlan<T>(
   checkDeviceNames(office, FleetFolder.open(dir).record, names);
   return withLock(dir, office.onWait, async () => {
     const folder = FleetFolder.open(dir);
-    const config = new DeviceConfig(folder);
-    for (const warning of config.warnings) office.warn(warning);
     const account = office.accountOf(folder);
     const users = account.devices(names);
     const skipped = new Set(replaceKeys === null ? users.revoked : []);
+    const wanted = names.filter((name) => !skipped.has(name));
+    const config = new DeviceConfig(folder, wanted);
+    for (const warning of config.warnings) office.warn(warning);
     for (const name of [...users.missing, ...users.revoked])
       if (!skipped.has(name)) await checkNoKeyIsLost(archiveOf(folder, name), account);
     for (const name of users.revoked) rmSync(archiveOf(folder, name), { force: true });
-    const wanted = names.filter((name) => !skipped.has(name));
     return work({ folder, config, users, wanted, replaceKeys });
   });
 }

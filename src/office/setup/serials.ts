@@ -33,9 +33,9 @@ export function checkSerialIsUnused(
   throw new SetupError(`${someOf(ahead.map(({ name }) => name))}: ${aheadText(highest)}`);
 }
 
-/** The IDs of a change's rounds, in order. `prune` may have deleted any of them, so counting up would end too early. */
-async function roundIds({ api }: FleetManager, serial: number): Promise<string[]> {
-  const [rounds, prefix] = [[1], recordSubject(`${changeId(serial, 1)}-`)];
+/** The IDs of the changes from one serial to another, in order. `prune` may have deleted any of them, so counting up would end too early. */
+async function changeIds({ api }: FleetManager, from: number, to: number): Promise<string[]> {
+  const [found, prefix] = [[{ serial: to, round: 1 }], recordSubject("config-")];
   for (let offset = 0; ;) {
     const page = await api
       .callWithRetries<StreamInfo & { total: number }>(`STREAM.INFO.${RESULTS_STREAM}`, {
@@ -44,32 +44,43 @@ async function roundIds({ api }: FleetManager, serial: number): Promise<string[]
       })
       .catch(absentIf(CODES.streamNotFound));
     const subjects = Object.keys(page?.state.subjects ?? {});
-    for (const subject of subjects) {
-      const round = subject.startsWith(prefix) ? subject.slice(prefix.length) : "";
-      if (/^\d+$/.test(round)) rounds.push(Number(round));
+    for (const subject of subjects.filter((one) => one.startsWith(prefix))) {
+      const [, serial, round = 1] = /^(\d+)(?:-(\d+))?$/.exec(subject.slice(prefix.length)) ?? [];
+      if (Number(serial) >= from && Number(serial) <= to)
+        found.push({ serial: Number(serial), round: Number(round) });
     }
     offset += subjects.length;
-    if (subjects.length === 0 || offset >= (page?.total ?? 0))
-      return rounds.sort((a, b) => a - b).map((round) => changeId(serial, round));
+    if (subjects.length === 0 || offset >= (page?.total ?? 0)) break;
   }
+  found.sort((a, b) => a.serial - b.serial || a.round - b.round);
+  return [...new Set(found.map(({ serial, round }) => changeId(serial, round)))];
 }
 
-/** An installation has no proof, so it must not get a configuration whose only proofs have failed. */
+/**
+ * An installation has no proof, so it must not get a configuration whose only proofs have failed.
+ * Another group's edit raises the serial too, so a group's text may have been sent under several.
+ */
 export async function checkIssuable(fleet: FleetManager, config: DeviceConfig): Promise<void> {
-  const { serial } = config;
+  const { serial, hasChanged } = config;
   if (serial === 0) return;
   const { devices } = await fleet.list();
   checkSerialIsUnused(config, devices);
-  if (config.hasChanged || devices.some((device) => device.config === serial)) return;
-  const rows: RequestRow[] = [];
-  for (const id of await roundIds(fleet, serial)) rows.push(...(await resultsOrNone(fleet, id)));
-  const answers = rows.filter(({ state }) => state === "done" || state === "failed");
-  const latest = new Map(answers.map((row) => [row.name, row]));
-  const failed = [...latest.values()].find(({ state }) => state === "failed");
-  if (failed !== undefined)
+  for (const { name: group, since, has } of config.chosenGroups) {
+    const runsIt = ({ name, config: own = -1 }: StreamDevice): boolean =>
+      has(name) && own >= since && own <= serial;
+    if ((hasChanged && since === serial) || devices.some(runsIt)) continue;
+    const rows: RequestRow[] = [];
+    for (const id of await changeIds(fleet, since, serial))
+      rows.push(...(await resultsOrNone(fleet, id)));
+    const answers = rows.filter(({ state }) => state === "done" || state === "failed");
+    const latest = new Map(answers.map((row) => [row.name, row]));
+    const failed = [...latest.values()].find(({ name, state }) => has(name) && state === "failed");
+    if (failed === undefined) continue;
+    const forGroup = group === "" ? "" : ` for the group ${group}`;
     throw new SetupError(
       printable(
-        `${failed.name} has refused this device.conf, and no device runs it: ${failed.error}. Correct the file, or add --force`,
+        `${failed.name} has refused this device.conf${forGroup}, and no device runs it: ${failed.error}. Correct the file, or add --force`,
       ),
     );
+  }
 }

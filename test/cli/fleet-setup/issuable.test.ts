@@ -20,7 +20,11 @@ test("a refusal in any round counts, until that device has accepted the change",
     await fleet.api.publish(`fleet.result.pump.${id}`, "", head);
   };
   const check = (serial: number): Promise<void> =>
-    checkIssuable(fleet, { serial, hasChanged: false } as DeviceConfig);
+    checkIssuable(fleet, {
+      serial,
+      hasChanged: false,
+      chosenGroups: [{ name: "", since: serial, has: () => true }],
+    } as unknown as DeviceConfig);
 
   await round("config-1", "expired");
   // `prune` has deleted the first two rounds of this change.

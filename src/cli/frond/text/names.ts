@@ -1,8 +1,8 @@
-/** Reads the names of users and devices from arguments and from `--names`, as editors and spreadsheets save them. */
-import { isUtf8 } from "node:buffer";
+/** Reads the names of users and devices from arguments and from `--names`. */
 import { readFile } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { messageOf, printable } from "../../../core/index.ts";
+import { linesOf, namesInFile } from "../../../office/setup/groups/name-list.ts";
 import { CliError } from "../errors.ts";
 import { warn } from "./output.ts";
 
@@ -19,36 +19,6 @@ const HEADING =
 export function readInput(flag: string, path: string): Promise<Buffer> {
   return (path === "-" ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
     throw new CliError(printable(`${flag}: cannot read ${path}: ${messageOf(error)}`), 1, error);
-  });
-}
-
-function decode(bytes: Buffer, path: string): string {
-  const mark = bytes.length % 2 === 0 ? bytes.toString("hex", 0, 2) : "";
-  if (mark === "fffe" || mark === "feff")
-    return (mark === "feff" ? bytes.swap16() : bytes).toString("utf16le");
-  if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString();
-  throw new CliError(
-    printable(
-      `${path} is not text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8`,
-    ),
-  );
-}
-
-/** `trim` also removes a byte order mark. */
-const linesOf = (text: string): string[] => text.split(/\r\n?|\n/).map((line) => line.trim());
-
-export function namesInFile(bytes: Buffer, path: string): string[] {
-  return linesOf(decode(bytes, path)).flatMap((line, i) => {
-    if (/^(#|```|sep=.?$)/.test(line)) return [];
-    // A spreadsheet may add quotes and empty columns.
-    const cell = line.replaceAll(/^[\s,;]+|(?<![\s,;])[\s,;]+$/g, "");
-    const quoted = /^"([^"]*)"$/.exec(cell)?.[1]?.trim();
-    if (quoted !== undefined || !/[,;"\p{Cc}]/u.test(cell)) return (quoted ?? cell) || [];
-    throw new CliError(
-      printable(
-        `${path}:${i + 1}: "${cell.slice(0, 80)}" has several columns, a stray quote or a control character. Write one name on each line, in double quotes if it contains a comma`,
-      ),
-    );
   });
 }
 

@@ -56,7 +56,7 @@ async function readAhead(api: JetStreamApi, rounds: readonly Round[]): Promise<W
 export async function withdrawAhead(
   { api, warn, force }: Clearing,
   rounds: readonly Round[],
-  latest: Change,
+  latestOf: (device: string) => Change,
 ): Promise<void> {
   const { config } = await api.existingStream(COMMANDS_STREAM);
   const found: (WaitingCommand & { name: string; text: string; stays?: boolean })[] = [];
@@ -66,7 +66,7 @@ export async function withdrawAhead(
     async ({ name, report, commands }) => {
       // Other devices need a command on a shared subject too.
       const isOwn = ({ subject }: WaitingCommand): boolean => nameIn(config, subject) === name;
-      const replaced = replacedBy(latest, await changesIn(api, commands.filter(isOwn)));
+      const replaced = replacedBy(latestOf(name), await changesIn(api, commands.filter(isOwn)));
       for (const command of commands) {
         const { id, seq, subject } = command;
         if (replaced.some((one) => one.seq === seq))

@@ -1,24 +1,30 @@
 /** Sends the fleet's `device.conf` to the devices that do not run it yet: it plans, checks the plan, and applies it. */
 import { type Change, CONFIG_SUBJECT, unverifiedChange } from "../../../fleet/contract/change.ts";
 import type { RequestRow, StreamDevice } from "../../../fleet/contract/rows.ts";
+import { inParallel } from "../../manager/api.ts";
 import { groupBy } from "../../manager/group-by.ts";
 import type { FleetManager } from "../../manager/index.ts";
 import { Ledger } from "../../manager/requests/ledger.ts";
 import { matchNames, noDevice } from "../../manager/requests/name-patterns.ts";
-import { digestOf } from "../../manager/requests/send.ts";
+import { digestOf, sendRequest } from "../../manager/requests/send.ts";
 import { someOf } from "../../manager/words.ts";
 import { DeviceConfig } from "../device-config.ts";
 import { refuse, SetupError, type Warn } from "../errors.ts";
 import { FleetFolder, withLock } from "../folder.ts";
+import { Groups, plainSpelling } from "../groups/groups.ts";
 import type { Office } from "../office.ts";
 import { changeId, checkSerialIsUnused, resultsOrNone } from "../serials.ts";
 import { type Round, withdrawAhead } from "./clearance.ts";
 import { type Attempt, type Step, stepFor } from "./plan.ts";
 import { checkReadings } from "./readings.ts";
 
+const PARALLEL_REQUESTS = 8;
+
 export interface PushOptions {
   readonly serial?: number;
   readonly force?: boolean;
+  /** The path of a list from which names were read. */
+  readonly names?: string;
 }
 
 export interface PushReport {
@@ -32,15 +38,16 @@ export interface PushReport {
   readonly others: number;
 }
 
+/** The signed change with and without the device's own checks, or "" for the serial 0. */
+type Payloads = Record<"guarded" | "forced", string>;
+
 interface PushPlan {
   readonly serial: number;
-  /** The signed change with and without the device's own checks, or "" for the serial 0. */
-  readonly guarded: string;
-  readonly forced: string;
+  readonly payloadsOf: (device: string) => Payloads;
   readonly steps: readonly (Step & { readonly device: StreamDevice })[];
 }
 
-/** Reports a mistake in the folder's files, without a hub. */
+/** Reports a mistake in the folder's files, without a hub. A group's text is checked once its devices are known. */
 export function checkPushable(folder: FleetFolder): void {
   new DeviceConfig(folder).signingKey();
 }
@@ -54,10 +61,20 @@ export async function pushConfig(
 ): Promise<PushReport> {
   const { devices: all, gaps } = await fleet.list();
   for (const gap of gaps) warn(gap);
-  const chosen = choose(all, patterns);
+  const groups = new Groups(FleetFolder.open(dir));
+  const chosen = choose(
+    all,
+    patterns,
+    (name) => options.names !== undefined && groups.of(name).length > 0,
+    warn,
+  );
   const { force = false } = options;
   const plan = await withLock(dir, onWait, async () => {
-    const config = new DeviceConfig(FleetFolder.open(dir));
+    const config = new DeviceConfig(
+      FleetFolder.open(dir),
+      chosen.map(({ name }) => name),
+    );
+    config.signingKey();
     for (const warning of config.warnings) warn(warning);
     let made = await makePlan(fleet, config, chosen, serialFor(config, all, options), force);
     if (
@@ -87,14 +104,25 @@ export async function pushConfig(
   };
 }
 
-function choose(all: readonly StreamDevice[], patterns: readonly string[]): StreamDevice[] {
+/** A group's list may name devices that have not been issued yet, so a name that `mayWait` is skipped. */
+function choose(
+  all: readonly StreamDevice[],
+  patterns: readonly string[],
+  mayWait: (name: string) => boolean,
+  warn: Warn,
+): StreamDevice[] {
   const matches = matchNames(
     patterns,
     all.map(({ name }) => name),
   );
-  const unmatched = patterns.filter((_, i) => matches[i]?.length === 0);
-  if (unmatched.length > 0) throw noDevice(unmatched);
   const names = new Set(matches.flat());
+  const unmatched = patterns.filter((_, i) => matches[i]?.length === 0);
+  const spellings = new Set(all.map(({ name }) => plainSpelling(name)));
+  const wrong = unmatched.filter(
+    (name) => names.size === 0 || !mayWait(name) || spellings.has(plainSpelling(name)),
+  );
+  if (wrong.length > 0) throw noDevice(wrong);
+  if (unmatched.length > 0) warn(`skipped the names that are not issued: ${someOf(unmatched)}`);
   return all.filter(({ name }) => names.has(name));
 }
 
@@ -117,14 +145,13 @@ async function makePlan(
   serial: number,
   force: boolean,
 ): Promise<PushPlan> {
-  const [guarded = "", forced = ""] =
-    serial === 0 ? [] : [true, false].map((guard) => config.sign(serial, guard));
-  const contents = new Map<string | undefined, Attempt["content"]>([
-    [digestOf({ subject: CONFIG_SUBJECT, data: Buffer.from(guarded) }), "guarded"],
-    [digestOf({ subject: CONFIG_SUBJECT, data: Buffer.from(forced) }), "forced"],
-    [undefined, "unknown"],
-  ]);
-  const target = { serial, hash: config.textHash, force };
+  const payloadsOf = signer(config, serial);
+  const contentOf = (name: string, digest?: string): Attempt["content"] => {
+    const isSent = (kind: keyof Payloads): boolean =>
+      digest === digestOf({ subject: CONFIG_SUBJECT, data: Buffer.from(payloadsOf(name)[kind]) });
+    if (digest === undefined) return "unknown";
+    return (["guarded", "forced"] as const).find(isSent) ?? "other";
+  };
   const rounds: ReadonlyMap<string, Attempt>[] = [];
   // A round is read only while one of the devices has used the round before it.
   for (let left = serial === 0 ? [] : devices; left.length > 0;) {
@@ -132,11 +159,12 @@ async function makePlan(
     const [rows, ledger] = [await resultsOrNone(fleet, id), new Ledger(fleet.api, { id })];
     if (rows.length > 0) await ledger.updateRecords();
     const round = new Map<string, Attempt>();
-    for (const { name, state, finished } of rows)
+    const names = new Set(devices.map(({ name }) => name));
+    for (const { name, state, finished } of rows.filter((row) => names.has(row.name)))
       round.set(name, {
         state,
         finished,
-        content: contents.get(ledger.get(id, name)?.plan?.digest) ?? "other",
+        content: contentOf(name, ledger.get(id, name)?.plan?.digest),
       });
     rounds.push(round);
     left = left.filter(({ name }) => round.has(name));
@@ -146,34 +174,56 @@ async function makePlan(
     ...stepFor(
       device,
       rounds.map((round) => round.get(device.name)),
-      target,
+      { serial, hash: config.textHashOf(device.name), force },
     ),
   }));
-  return { serial, guarded, forced, steps };
+  // A change that cannot be signed is refused before its serial is recorded.
+  for (const { name } of devices) payloadsOf(name);
+  return { serial, payloadsOf, steps };
 }
 
-/** Throws if the change is harmful as a whole. Otherwise returns the steps, where an endangered device fails alone. */
+/** The devices in no group share one change, and each other device has its own. */
+function signer(config: DeviceConfig, serial: number): PushPlan["payloadsOf"] {
+  const signed = new Map<string, Payloads>();
+  return (device) => {
+    const key = config.groups.nameOf(device) === "" ? "" : device;
+    const sign = (guard: boolean): string =>
+      serial === 0 ? "" : config.sign(device, serial, guard);
+    const payloads = signed.get(key) ?? { guarded: sign(true), forced: sign(false) };
+    signed.set(key, payloads);
+    return payloads;
+  };
+}
+
+/** Throws if the change is harmful to a whole group. Otherwise returns the steps, where an endangered device fails alone. */
 async function checkPlan(
   { api }: FleetManager,
   config: DeviceConfig,
   all: readonly StreamDevice[],
-  { serial, steps, guarded }: PushPlan,
+  { serial, steps, payloadsOf }: PushPlan,
   force: boolean,
   warn: Warn,
 ): Promise<PushPlan["steps"]> {
   const devicesWith = (action: Step["action"]): StreamDevice[] =>
     steps.filter((step) => step.action === action).map(({ device }) => device);
   const changing = new Set(devicesWith("send").filter((device) => device.config !== serial));
-  const others = all.filter((device) => !changing.has(device));
-  const { refusals, warnings, endangered } = await checkReadings(
-    api,
-    config,
-    [...changing],
-    others,
-  );
-  const [size, { maxPayload }] = [Buffer.byteLength(guarded), config.managed.options];
-  if (changing.size > 0 && size > maxPayload)
-    refusals.push(`the change has ${size} bytes, and the devices' max_payload is ${maxPayload}`);
+  const [refusals, warnings]: [string[], string[]] = [[], []];
+  const endangered = new Map<string, string>();
+  for (const {
+    config: { managed },
+    has,
+  } of config.chosenGroups) {
+    const own = [...changing].filter(({ name }) => has(name));
+    const others = all.filter((device) => has(device.name) && !changing.has(device));
+    const found = await checkReadings(api, config, managed, own, others);
+    refusals.push(...found.refusals);
+    warnings.push(...found.warnings);
+    for (const [name, reason] of found.endangered) endangered.set(name, reason);
+    const sizes = own.map(({ name }) => Buffer.byteLength(payloadsOf(name).guarded));
+    const [size, { maxPayload }] = [sizes.reduce((a, b) => Math.max(a, b), 0), managed.options];
+    if (size > maxPayload)
+      refusals.push(`the change has ${size} bytes, and the devices' max_payload is ${maxPayload}`);
+  }
   refuse("nothing was sent", refusals, force, warn);
   for (const text of warnings) warn(text);
   const assumed = devicesWith("assumed").map(({ name }) => name);
@@ -191,7 +241,7 @@ async function checkPlan(
 
 async function applyPlan(
   fleet: FleetManager,
-  { steps, guarded, forced }: PushPlan,
+  { steps, payloadsOf }: PushPlan,
   force: boolean,
   warn: Warn,
 ): Promise<Pick<PushReport, "sent" | "rounds">> {
@@ -203,17 +253,22 @@ async function applyPlan(
   )) {
     rounds.push({ id, devices: own.map(({ device }) => device.name) });
     const missing = own.filter(({ action }) => action === "send");
-    if (missing.length === 0) continue;
-    const names = missing.map(({ device }) => device.name);
-    const request = await fleet.request(names, CONFIG_SUBJECT, force ? forced : guarded, { id });
-    for (const warning of request.warnings) warn(warning);
-    sent += request.sent.length;
+    const byPayload = groupBy(
+      missing.map(({ device }) => device.name),
+      (name) => payloadsOf(name)[force ? "forced" : "guarded"],
+    );
+    await inParallel([...byPayload], PARALLEL_REQUESTS, async ([payload, patterns]) => {
+      const data = Buffer.from(payload);
+      const request = await sendRequest(fleet.api, { id, patterns, subject: CONFIG_SUBJECT, data });
+      for (const warning of request.warnings) warn(warning);
+      sent += request.sent.length;
+    });
   }
   if (rounds.length > 0)
     await withdrawAhead(
       { api: fleet.api, warn, force },
       rounds,
-      unverifiedChange(guarded) as Change,
+      (name) => unverifiedChange(payloadsOf(name).guarded) as Change,
     );
   return { sent, rounds };
 }

@@ -133,15 +133,15 @@ interface ReadingCheck extends Findings {
 
 /**
  * A change that keeps no subject of any device is refused as a whole, because the silent ones may
- * merely have sent no reading yet. `others` are the fleet's devices that do not change now.
+ * merely have sent no reading yet. `others` are the group's devices that do not change now.
  */
 export async function checkReadings(
   api: JetStreamApi,
   config: DeviceConfig,
+  next: Managed,
   devices: readonly StreamDevice[],
   others: readonly StreamDevice[] = [],
 ): Promise<ReadingCheck> {
-  const next = config.managed;
   const harm = mappingHarm(next);
   const found: { kind: keyof Findings; name: string; text: string }[] = [];
   const stopped: { name: string; text: string }[] = [];

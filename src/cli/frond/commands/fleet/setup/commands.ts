@@ -16,6 +16,42 @@ const repeated = (value: string, earlier: string[] = []): string[] => [...earlie
 
 export function addSetupCommands(fleet: Command): void {
   addCreate(fleet);
+  addIssue(fleet);
+  fleet
+    .command("install")
+    .description("Install the archive of a hub or a device and start it, or that of a reader")
+    .argument("<file>", "An archive from frond fleet create or issue")
+    .option("--dir <folder>", "Install into this folder, without root, and start nothing")
+    .option("-f, --force", "Replace another device or hub, and install despite a failed check")
+    .addHelpText("after", "\nExample:\n  sudo frond fleet install pump-1.tar")
+    .action(async (file: string, flags: InstallFlags) =>
+      (await import("./install.ts")).install(file, flags),
+    );
+  const push = fleet
+    .command("push")
+    .description("Send the fleet's device.conf to devices, which prove it before they use it")
+    .argument(...FOLDER)
+    .argument("[names...]", "Devices, or patterns such as '*'")
+    .option(...NAMES_FLAG)
+    .option("--serial <number>", "Use this serial, if devices are ahead of the folder", countOf)
+    .option(
+      "--force",
+      "Send it even if it stops readings, locks programs out or replaces other content",
+    )
+    .option("--no-wait", "Do not wait for the devices")
+    .option("-j, --json", "Print an array with each device's outcome")
+    .addHelpText("after", "\nExample:\n  frond fleet push acme 'pump-*' --no-wait");
+  push.action(async (dir: string, names: string[], flags: PushFlags) =>
+    (await import("./push.ts")).push(
+      readGlobals(push),
+      dir,
+      await readNames(names, flags.names),
+      flags,
+    ),
+  );
+}
+
+function addIssue(fleet: Command): void {
   const issue = fleet
     .command("issue")
     .description("Add devices to a fleet, and write an archive for each")
@@ -28,7 +64,8 @@ export function addSetupCommands(fleet: Command): void {
       repeated,
     )
     .option("--replace", "Give each revoked name a new key; other names keep theirs")
-    .option("-f, --force", "Pack device.conf even if devices have refused it");
+    .option("-f, --force", "Pack device.conf even if devices have refused it")
+    .addHelpText("after", "\nExample:\n  frond fleet issue acme pump-1 pump-2");
   issue.action(
     async (
       dir: string,
@@ -51,36 +88,6 @@ export function addSetupCommands(fleet: Command): void {
         flags,
       );
     },
-  );
-  fleet
-    .command("install")
-    .description("Install the archive of a hub or a device and start it, or that of a reader")
-    .argument("<file>", "An archive from frond fleet create or issue")
-    .option("--dir <folder>", "Install into this folder, without root, and start nothing")
-    .option("-f, --force", "Replace another device or hub, and install despite a failed check")
-    .action(async (file: string, flags: InstallFlags) =>
-      (await import("./install.ts")).install(file, flags),
-    );
-  const push = fleet
-    .command("push")
-    .description("Send the fleet's device.conf to devices, which prove it before they use it")
-    .argument(...FOLDER)
-    .argument("[names...]", "Devices, or patterns such as '*'")
-    .option(...NAMES_FLAG)
-    .option("--serial <number>", "Use this serial, if devices are ahead of the folder", countOf)
-    .option(
-      "--force",
-      "Send it even if it stops readings, locks programs out or replaces other content",
-    )
-    .option("--no-wait", "Do not wait for the devices")
-    .option("-j, --json", "Print an array with each device's outcome");
-  push.action(async (dir: string, names: string[], flags: PushFlags & { names?: string }) =>
-    (await import("./push.ts")).push(
-      readGlobals(push),
-      dir,
-      await readNames(names, flags.names),
-      flags,
-    ),
   );
 }
 
@@ -119,6 +126,7 @@ function addCreate(fleet: Command): void {
 A repeat keeps the keys, your edits and the values of the flags that it omits. It renews the hub's
 certificate, and packs the current revocations.`,
     )
+    .addHelpText("after", "\nExample:\n  frond fleet create acme --hub hub.example.com")
     .action(async (dir: string, flags: CreateFlags) =>
       (await import("./create.ts")).create(dir, flags),
     );

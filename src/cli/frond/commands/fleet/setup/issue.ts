@@ -67,12 +67,25 @@ function printIssued(plan: IssuePlan, { added, needsPush }: IssueReport): void {
   }
   if (needsPush)
     warn(
-      `device.conf has changed. Installed devices get it with: frond fleet push ${shellWord(folder.dir)} '*'`,
+      `device.conf${config.hasGroups ? " or a group" : ""} has changed. Installed devices get it with: frond fleet push ${shellWord(folder.dir)} '*'`,
     );
   outLine(
-    `Wrote ${counted(wanted.length, "archive")} to ${folder.path("devices")}${config.serial === 0 ? "" : `, with serial ${config.serial} of device.conf`}`,
+    `Wrote ${counted(wanted.length, "archive")} to ${folder.path("devices")}${contentText(plan)}`,
   );
   printInstallStep(folder, wanted);
+}
+
+function contentText({ config, wanted }: IssuePlan): string {
+  const { serial, hasGroups, chosenGroups, groups } = config;
+  const text = `, with ${serial === 0 ? "" : `serial ${serial} of `}device.conf`;
+  if (!hasGroups) return serial === 0 ? "" : text;
+  const names = chosenGroups.map(({ name }) => name).filter((name) => name !== "");
+  const alone = wanted.filter((name) => groups.nameOf(name) === "").length;
+  const parts = [
+    names.length > 0 && `the group${names.length > 1 ? "s" : ""} ${someOf(names)}`,
+    alone > 0 && `${counted(alone, "device")} in no group`,
+  ];
+  return `${text} for ${parts.filter(Boolean).join(" and for ")}`;
 }
 
 function printInstallStep(folder: FleetFolder, [first = "", second]: readonly string[]): void {
