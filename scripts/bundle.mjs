@@ -13,6 +13,8 @@ import { fileURLToPath } from "node:url";
 import { isAscii } from "node:buffer";
 import { transformSync } from "esbuild";
 import { rolldown } from "rolldown";
+import { parseAst } from "rolldown/parseAst";
+import { Visitor } from "rolldown/utils";
 import { buildDashboard } from "./dashboard.mjs";
 import { licences } from "./licences.mjs";
 import { COMMANDS, launcher } from "./launchers.mjs";
@@ -61,13 +63,36 @@ const withoutLimitDocs = {
   },
 };
 
+/** Escapes the characters of regular expressions, which esbuild leaves as they are. @param {string} code */
+function withAsciiPatterns(code) {
+  let [done, end] = ["", 0];
+  const escaped = (/** @type {string} */ text) =>
+    `\\u${text
+      .charCodeAt(text.length - 1)
+      .toString(16)
+      .padStart(4, "0")}`;
+  new Visitor({
+    Literal(node) {
+      if (!("regex" in node)) return;
+      // The first alternative skips other escapes, such as that of a backslash.
+      const pattern = code
+        .slice(node.start, node.end)
+        .replaceAll(/(\\[ -~])|\\?[\u0080-\uffff]/g, (text, other) => other ?? escaped(text));
+      done += code.slice(end, node.start) + pattern;
+      end = node.end;
+    },
+  }).visit(parseAst(code));
+  return done + code.slice(end);
+}
+
 /** V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size. */
 const asciiOnly = {
   name: "ascii-only",
   generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
     for (const file of Object.values(files)) {
       if (file.type !== "chunk" || isAscii(Buffer.from(file.code))) continue;
-      file.code = transformSync(file.code, { charset: "ascii", minifyWhitespace: true }).code;
+      const { code } = transformSync(file.code, { charset: "ascii", minifyWhitespace: true });
+      file.code = withAsciiPatterns(code);
     }
   },
 };

@@ -13,8 +13,11 @@ export const severityOf = ({ level, spool }: LinkRow): number =>
 
 export const isProblem = (row: LinkRow): boolean => severityOf(row) <= SEVERITY.warning;
 
-/** Compares names so that `leaf-2` precedes `leaf-10`. */
-export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
+let collator: Intl.Collator | undefined;
+
+/** Compares names so that `leaf-2` precedes `leaf-10`. A collator loads ICU's tables, so it is made on first use. */
+export const compareNames = (a: string, b: string): number =>
+  (collator ??= new Intl.Collator("en", { numeric: true })).compare(a, b);
 
 /** The items whose text contains every word of the parameter `q`, in any letter case. */
 export function matching<T extends object>(
