@@ -1,5 +1,5 @@
 /** Embeds the built commands in Node's binary, with Node's single-executable support. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFile, execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
@@ -14,10 +14,13 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { build } from "rolldown";
 import { COMMANDS, launcher } from "../launchers.mjs";
 import { licences } from "../licences.mjs";
 import { NODE_VERSION, OWN_TARGET, pinnedNode } from "../newest-node.mjs";
+import { stripped } from "./strip.mjs";
+import { withTrainingFleet } from "./training-fleet.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const read = (/** @type {string[]} */ ...path) => readFileSync(join(...path), "utf8");
@@ -86,7 +89,7 @@ async function writeAssets(folder) {
  * @param {string} arch
  * @param {string} folder
  */
-function writeCodeCache(arch, folder) {
+async function writeCodeCache(arch, folder) {
   const emulator = emulatorFor(arch);
   if (emulator === null) {
     console.log(
@@ -96,14 +99,14 @@ function writeCodeCache(arch, folder) {
   }
   const script = join(root, "scripts/package/code-cache.mjs");
   const [program, ...args] = [...emulator, pinnedNode(`linux-${arch}`), script, folder];
-  // V8 rejects code that was compiled under other flags.
-  execFileSync(program, args, {
-    cwd: folder,
-    stdio: "pipe",
-    encoding: "utf8",
-    timeout: 300_000,
-    env: { ...process.env, NODE_OPTIONS: "" },
-  });
+  await withTrainingFleet(({ device, devicePort, hubMonitor }) =>
+    promisify(execFile)(program, [...args, String(devicePort), hubMonitor], {
+      cwd: device,
+      timeout: 300_000,
+      // V8 rejects code that was compiled under other flags, which `NODE_OPTIONS` could set.
+      env: { HOME: device, PATH: process.env["PATH"] },
+    }),
+  );
 }
 
 /**
@@ -111,11 +114,12 @@ function writeCodeCache(arch, folder) {
  * @param {string} into
  */
 export async function buildExecutables(arch, into) {
-  const executable = pinnedNode(`linux-${arch}`);
+  const node = pinnedNode(`linux-${arch}`);
   const folder = mkdtempSync(join(tmpdir(), "frond-package-"));
   try {
     const ofPackages = await writeAssets(folder);
-    writeCodeCache(arch, folder);
+    await writeCodeCache(arch, folder);
+    const executable = stripped(node, arch, join(folder, "node"));
     const assets = Object.fromEntries(assetNames(folder).map((name) => [name, name]));
     const files = COMMANDS.map((name) => {
       const output = join(into, name);
@@ -129,6 +133,8 @@ export async function buildExecutables(arch, into) {
         output,
         assets,
         disableExperimentalSEAWarning: true,
+        // The server uses `node:ffi`. A flag of V8 would invalidate the code caches.
+        execArgv: ["--disable-warning=ExperimentalWarning"],
       };
       writeFileSync(join(folder, "sea.json"), JSON.stringify(config));
       execFileSync(pinnedNode(OWN_TARGET), ["--build-sea", "sea.json"], {
@@ -138,7 +144,7 @@ export async function buildExecutables(arch, into) {
       });
       return output;
     });
-    const ofNode = `Node.js ${NODE_VERSION}\n\n${read(executable, "../../LICENSE")}`;
+    const ofNode = `Node.js ${NODE_VERSION}\n\n${read(node, "../../LICENSE")}`;
     const ofFrond = [read(root, "NOTICE"), read(root, "LICENSE")];
     const texts = [...ofFrond, read(folder, "cjs/LICENSES.txt"), ofPackages, ofNode];
     return { files, licences: texts.join(`\n${"-".repeat(80)}\n\n`) };
