@@ -2,7 +2,7 @@
  * The files of `npm run package` work without Node: the arm64 ones under Debian's `qemu-user`. The
  * tests run on Linux x64, after that command.
  */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -94,6 +94,30 @@ for (const { arch, debian, emulator } of TARGETS) {
   );
 
   test(
+    `${arch}: a server calls glibc's malloc_trim, and runs on where that is missing or forbidden`,
+    LIMIT,
+    async (t) => {
+      const serve = async (variable: string) => {
+        const [port] = await reservePorts(1);
+        const words = [variable, ...command("frond-server"), "-a", "127.0.0.1", "-p", `${port}`];
+        return { port, ...(await started(t, words, directory())) };
+      };
+      const refused = [
+        await serve("NODE_OPTIONS=--no-experimental-ffi"),
+        await serve("NODE_OPTIONS=--permission --allow-fs-read=* --allow-net"),
+      ];
+      // glibc then logs each symbol that it finds. The other servers have started earlier, and try first.
+      const allowed = await serve("LD_DEBUG=bindings");
+      await until("the first trim", () => allowed.log().includes("`malloc_trim'"));
+      for (const { port, log } of [...refused, allowed]) {
+        const server = ["-s", `127.0.0.1:${port}`, "--timeout", "2m"];
+        await output([...command("frond"), ...server, "publish", "still.running", "1"]);
+        doesNotMatch(log(), /Warning:|\[(ERR|FTL)\]/);
+      }
+    },
+  );
+
+  test(
     `${arch}: the Debian package has both commands, a unit, a valid configuration, the manual and the credits`,
     LIMIT,
     async () => {
@@ -109,6 +133,9 @@ for (const { arch, debian, emulator } of TARGETS) {
       ok(filesIn(manual).includes("examples/fleet/maintenance.sh"));
       const unit = readFileSync(join(root, "usr/lib/systemd/system/frond.service"), "utf8");
       const [, program = "", config = ""] = /^ExecStart=(\S+) --config (\S+)$/m.exec(unit) ?? [];
+      match(unit, /^Environment=MALLOC_ARENA_MAX=1$/m);
+      const sections = await exec("readelf", ["--sections", "--wide", join(root, program)]);
+      doesNotMatch(sections.stdout, /\.symtab|\.debug_/);
       await output([...emulator, join(root, program), "-t", "--config", join(root, config)]);
       match(
         await output([...emulator, join(root, "usr/bin/frond"), "links", "--help"]),

@@ -83,6 +83,23 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
     await succeeds("systemctl restart frond && : </dev/tcp/127.0.0.1/4222");
   });
 
+  test("the server has one heap, and trims it within the unit's filter of system calls", async (t) => {
+    // glibc logs the symbol when the server loads it.
+    const dropIn = "/run/systemd/system/frond.service.d/trim.conf";
+    await succeeds(`mkdir -p $(dirname ${dropIn})
+      printf '[Service]\\nEnvironment=LD_DEBUG=bindings LD_DEBUG_OUTPUT=/run/frond/ld\\n' >${dropIn}
+      systemctl daemon-reload; systemctl restart frond`);
+    t.after(() => succeeds(`rm ${dropIn}; systemctl daemon-reload; systemctl restart frond`));
+    const pid = await property("MainPID");
+    match(await succeeds(`tr '\\0' '\\n' </proc/${pid}/environ`), /^MALLOC_ARENA_MAX=1$/m);
+    match(await succeeds(`cat /proc/${pid}/status`), /^Seccomp:\s+2$/m);
+    await succeeds(
+      `timeout 120 sh -c 'until grep -q malloc_trim /run/frond/ld.${pid}; do sleep 1; done'`,
+    );
+    await succeeds("frond pub still.running 1");
+    equal(await property("MainPID"), pid);
+  });
+
   test("the journal has the priority of each line", async () => {
     await warned(/connection refused/);
     doesNotMatch(await succeeds("journalctl --unit frond --priority warning"), /\[INF\]/);

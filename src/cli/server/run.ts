@@ -19,6 +19,7 @@ import { poolThreads } from "../../transports/node/index.ts";
 import { adoptPackagedEnvironment } from "../packaged-name.ts";
 import { keepWarm } from "../warm-code.ts";
 import { bannerLines } from "./banner.ts";
+import { returnFreedMemory } from "./freed-memory.ts";
 import { writeHealthFile } from "./health-target.ts";
 import { isJournal, reportStartFailure, printError } from "./stderr.ts";
 import { redactedArgs } from "./overrides.ts";
@@ -169,6 +170,7 @@ class ServerProcess {
     void this.#systemd?.reportReady((error) =>
       this.#log.write("error", `Cannot tell systemd that the server is ready: ${error.message}`),
     );
+    returnFreedMemory(options);
     keepWarm(() => poolThreads() > 0);
     // Set these last, because V8 recompiles the Node modules that are loaded after a flag changes.
     setFlagsFromString(MAX_GARBAGE);
