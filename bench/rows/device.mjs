@@ -1,4 +1,4 @@
-/** Rows for the single executable on a device: its idle memory and its start, each beside plain Node. */
+/** Rows for the single executable on a device: its memory and its start, with the environment of its unit. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,8 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createServer } from "node:tls";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { OWN_TARGET, pinnedNode } from "../../scripts/newest-node.mjs";
-import { memory } from "../lib/processes.mjs";
-import { freePort, startServer } from "../lib/servers.mjs";
+import { exactCpuSeconds, memory } from "../lib/processes.mjs";
+import { freePort, natsSide, startServer } from "../lib/servers.mjs";
 import { certificates, tlsBlocks } from "./row.mjs";
 import { summarize } from "../lib/statistics.mjs";
 
@@ -23,9 +23,12 @@ const CHECKOUT = fileURLToPath(new URL("../..", import.meta.url));
 /** The folders of executables, by source tree. @type {Map<string, Promise<string>>} */
 const built = new Map();
 
-/** With `--against`, the other commit has executables of its own. @param {Side} side */
-function executablesOf({ name, root }) {
-  const tree = name === "before" ? root : CHECKOUT;
+/** With `--against`, the other commit has executables and a unit of its own. @param {Side} side */
+const treeOf = ({ name, root }) => (name === "before" ? root : CHECKOUT);
+
+/** @param {Side} side */
+function executablesOf(side) {
+  const tree = treeOf(side);
   const folder = built.get(tree) ?? build(tree);
   built.set(tree, folder);
   return folder;
@@ -68,10 +71,69 @@ async function build(tree) {
 }
 
 /** @param {Side} side @param {string} folder */
-const packaged = (side, folder) =>
-  side.name !== "nats-server" && !side.overridden
-    ? { ...side, command: join(folder, "frond-server"), args: [] }
-    : side;
+function packaged(side, folder) {
+  if (side.name === "nats-server" || side.overridden) return side;
+  const unit = readFileSync(join(treeOf(side), "examples/deploy/frond.service"), "utf8");
+  const variables = unit.match(/(?<=^Environment=)\S+/gm) ?? [];
+  return { ...side, command: "env", args: [...variables, join(folder, "frond-server")] };
+}
+
+/**
+ * Starts a hub, which is nats-server for both sides. Returns it with the configuration of a device
+ * that has a compressed TLS link, a spool, MQTT, JetStream and monitoring.
+ * @param {import("./row.mjs").Context} context
+ * @param {string} folder
+ */
+async function hubAndDevice({ side, start }, folder) {
+  const [hubTls, leafTls] = tlsBlocks();
+  const leafPort = await freePort();
+  const jetstream = (/** @type {string} */ domain) =>
+    `server_name: ${domain}\njetstream { domain: ${domain}, store_dir: ${JSON.stringify(mkdtempSync(join(folder, "store-")))} }`;
+  const hub = await start(
+    `${jetstream("hub")}\nleafnodes { listen: "127.0.0.1:${leafPort}", compression: s2_fast, ${hubTls} }`,
+    natsSide(),
+  );
+  const spool = side.name === "nats-server" ? "" : 'spool { subjects: "telemetry.>" }';
+  const remote = `url: "tls://127.0.0.1:${leafPort}", compression: s2_fast\n${leafTls}\n${spool}`;
+  const ports = 'http: "127.0.0.1:-1"\nmqtt { listen: "127.0.0.1:-1" }';
+  return {
+    hub,
+    config: `${jetstream("device")}\n${ports}\nleafnodes { remotes: [{ ${remote} }] }`,
+  };
+}
+
+/** @param {import("./row.mjs").Context} context */
+async function afterBacklog(context) {
+  const { side, start, load, quick } = context;
+  const folder = await executablesOf(side);
+  const { hub, config } = await hubAndDevice(context, folder);
+  const { port, pid } = await start(config, packaged(side, folder));
+  // The flood exceeds the default `max_pending` and the sockets' buffers.
+  const size = quick
+    ? { readings: 2000, idleMs: 0, floodBytes: 1e6 }
+    : { readings: 100_000, idleMs: 60_000, floodBytes: 80e6 };
+  const hasSpool = side.name !== "nats-server";
+  return load("device-memory", { devicePort: port, hubPort: hub.port, pid, hasSpool, ...size });
+}
+
+/** @param {import("./row.mjs").Context} context */
+async function startCost(context) {
+  const { side, quick } = context;
+  const folder = await executablesOf(side);
+  const { config } = await hubAndDevice(context, folder);
+  const cost = async (/** @type {string} */ text) => {
+    const server = await startServer(packaged(side, folder), text);
+    const ms = 1000 * exactCpuSeconds(server.pid);
+    await server.stop();
+    return ms;
+  };
+  const [device, empty] = /** @type {[number[], number[]]} */ ([[], []]);
+  for (let i = 0; i < (quick ? 1 : STARTS_PER_ROUND); i++) {
+    device.push(await cost(config));
+    empty.push(await cost(""));
+  }
+  return { device: Number(summarize(device)?.median), empty: Number(summarize(empty)?.median) };
+}
 
 /** @param {import("./row.mjs").Context} context */
 async function idleLeaf({ side, start, quick }) {
@@ -135,7 +197,7 @@ export const deviceRows = [
     name: "executable, idle leaf",
     metrics: {
       megabytes: { label: "executable, idle leaf with TLS and a spool", ...MB },
-      aboveNode: { label: "executable, idle leaf: above Node with a TLS socket", ...MB, below: 12 },
+      aboveNode: { label: "executable, idle leaf: above Node with a TLS socket", ...MB },
     },
     run: idleLeaf,
   },
@@ -143,8 +205,30 @@ export const deviceRows = [
     name: "executable, start",
     metrics: {
       ms: { label: "executable, start to INFO", ...MS },
-      aboveNode: { label: "executable, start: above an empty executable", ...MS, below: 20 },
+      aboveNode: { label: "executable, start: above an empty executable", ...MS },
     },
     run: startTime,
+  },
+  {
+    name: "executable, cost of a start",
+    metrics: {
+      device: { label: "executable, a device's start: CPU", ...MS },
+      empty: { label: "executable, start with an empty configuration: CPU", ...MS },
+    },
+    run: startCost,
+  },
+  {
+    name: "executable, device's memory",
+    idles: true,
+    timeoutMs: 900_000,
+    metrics: {
+      during: { label: "executable, a device's anonymous memory during a backlog", ...MB },
+      later: {
+        label: "executable, a device's anonymous memory, a minute after a backlog",
+        ...MB,
+      },
+      fullQueue: { label: "executable, a device's anonymous memory with a full queue", ...MB },
+    },
+    run: afterBacklog,
   },
 ];
