@@ -29,6 +29,7 @@ export * from "./keys/nkeys.ts";
 export { subjectNames } from "./users/distinguished-name.ts";
 export { checkPassword } from "./users/passwords.ts";
 export * from "./operator/resolver.ts";
+export * from "./operator/saved-revocations.ts";
 export * from "./operator/user-grant.ts";
 export * from "./users/users.ts";
 export * from "./claims/account.ts";

@@ -21,6 +21,8 @@ export interface FrondSettings {
   readonly expiryDelay: Millis;
   /** The subjects that belong to devices, with `*` for the name. With any, logins are confined too. */
   readonly confine: readonly string[];
+  /** Whether a memory resolver keeps the users' revocations of pushed JWTs in `store_dir`. */
+  readonly saveRevocations: boolean;
 }
 
 /** What the manual says about a key. The values are written as in a file, without their quotes. */
@@ -70,7 +72,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     default: "true",
     example: "false",
     expected: '"true" or "false"',
-    parse: (text) => [true, false].find((value) => String(value) === text.toLowerCase()),
+    parse: parseBoolean,
   },
   expiryDelay: {
     key: "frond.expiry_delay",
@@ -90,10 +92,23 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     expected: `"off", or subjects that do not overlap and have * for a device's name, such as "${FLEET_CONFINE}"`,
     parse: parseOwnerPatterns,
   },
+  saveRevocations: {
+    key: "frond.save_revocations",
+    description:
+      "With `resolver: MEMORY` and a `store_dir`, the server saves the revoked users of each pushed account JWT, and refuses them whichever JWT is in force later.",
+    default: "false",
+    example: "true",
+    expected: '"true" or "false"',
+    parse: parseBoolean,
+  },
 };
 
 /** The rows for the manual and the doctor. */
 export const FROND_SETTING_DOCS: readonly FrondSettingDoc[] = Object.values(ROWS);
+
+function parseBoolean(text: string): boolean | undefined {
+  return [true, false].find((value) => String(value) === text.toLowerCase());
+}
 
 function parseDelay(text: string, max: Millis): Millis | undefined {
   const delay = text.startsWith("-") ? null : parseTime(text);
@@ -120,6 +135,12 @@ export function frondSettings({ serverMetadata }: Pick<Options, "serverMetadata"
   });
   return Object.fromEntries(values) as FrondSettings;
 }
+
+/** Whether `frond.save_revocations` is set and has what it needs. */
+export const savesRevocations = (options: Options): boolean =>
+  frondSettings(options).saveRevocations &&
+  options.resolver?.type === "memory" &&
+  options.storeDir !== null;
 
 export function frondSettingMistakes(places: ConfigPlaces): Mistake[] {
   const block = places.node("serverMetadata")?.value;

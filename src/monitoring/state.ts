@@ -110,6 +110,8 @@ export interface ConfigFacts {
   readonly mqtt?: MqttFacts | undefined;
   readonly tags: readonly string[];
   readonly metadata: Readonly<Record<string, string>>;
+  /** Whether `frond.save_revocations` is in effect. Any server shows the key in its metadata. */
+  readonly savesRevocations?: boolean;
   readonly featureFlags: Readonly<Record<string, boolean>>;
   readonly trustedOperatorsJwt: readonly string[];
   readonly allowedAlgorithms?: readonly string[];

@@ -1,8 +1,9 @@
-/** Writes a resolver's folder with a deleted account for the record of a release. Its keys protect nothing. */
+/** Writes a deleted account and a saved revocation for the record of a release. Their keys protect nothing. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { credsAuthenticator, type NatsConnection } from "@nats-io/nats-core";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
+import { unverifiedClaims } from "../../src/auth/index.ts";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { PATIENT } from "../support/until.ts";
 import { pack } from "./releases.ts";
@@ -21,6 +22,22 @@ export function resolverIn(dir: string, hardDelete = false, more = ""): Promise<
   return startServer({ configFile });
 }
 
+/** The account's preloaded JWT revokes nobody. */
+export function savingHubIn(dir: string): Promise<Server> {
+  const text = (name: string): string => readFileSync(join(dir, `${name}.jwt`), "utf8");
+  const preload = ["system", "gone"].map((name) => [
+    unverifiedClaims(text(name))?.["sub"],
+    text(name),
+  ]);
+  return startServer({
+    operator: [text("operator")],
+    resolver: { type: "memory" },
+    resolverPreload: Object.fromEntries(preload) as Record<string, string>,
+    storeDir: dir,
+    serverMetadata: { "frond.save_revocations": "true" },
+  });
+}
+
 export const logIn = (server: Server, dir: string, user: string): Promise<NatsConnection> =>
   server.connect({ authenticator: credsAuthenticator(readFileSync(join(dir, `${user}.creds`))) });
 
@@ -35,9 +52,11 @@ function sign(issuer: KeyPair, subject: KeyPair, nats: object): string {
 export async function writeSampleResolvers(folder: string): Promise<void> {
   await writeDeletion(join(folder, "deleted-account"), false);
   await writeDeletion(join(folder, "deletions"), true);
+  await writeSavedRevocation(join(folder, "saved-revocations"));
 }
 
-async function writeDeletion(dir: string, hardDelete: boolean): Promise<void> {
+/** Writes an operator, and the accounts `system` and `gone` with a user each. */
+function writeAccounts(dir: string): { operator: KeyPair; gone: KeyPair } {
   mkdirSync(join(dir, "jwt"), { recursive: true });
   const write = (name: string, text: string) => writeFileSync(join(dir, name), text);
   const block = (name: string, text: string) =>
@@ -55,6 +74,23 @@ async function writeDeletion(dir: string, hardDelete: boolean): Promise<void> {
         block("USER NKEY SEED", Buffer.from(user.getSeed()).toString()),
     );
   }
+  return { operator, gone };
+}
+
+async function writeSavedRevocation(dir: string): Promise<void> {
+  const { operator, gone } = writeAccounts(dir);
+  rmSync(join(dir, "jwt"), { recursive: true });
+  const server = await savingHubIn(dir);
+  const admin = await logIn(server, dir, "system");
+  const jwt = sign(operator, gone, { type: "account", revocations: { "*": 1_790_000_000 } });
+  await admin.request(`$SYS.REQ.ACCOUNT.${gone.getPublicKey()}.CLAIMS.UPDATE`, jwt, PATIENT);
+  await admin.close();
+  await server.stop();
+  pack(dir);
+}
+
+async function writeDeletion(dir: string, hardDelete: boolean): Promise<void> {
+  const { operator, gone } = writeAccounts(dir);
   const server = await resolverIn(dir, hardDelete);
   const admin = await logIn(server, dir, "system");
   const request = sign(operator, operator, { type: "generic", accounts: [gone.getPublicKey()] });

@@ -29,6 +29,8 @@ const PACK = "$SYS.REQ.CLAIMS.PACK";
 const LIST = "$SYS.REQ.CLAIMS.LIST";
 const DELETE = "$SYS.REQ.CLAIMS.DELETE";
 const UNTRUSTED = "account JWT issuer is not trusted";
+/** Added to the answer, so that `frond fleet revoke` can tell that the push will last. */
+const SAVED = { revocations_saved: true };
 const NAMED_UPDATE = /^\$SYS\.(?:REQ\.)?ACCOUNT\.([^.]+)\.CLAIMS\.UPDATE$/;
 const LOOKUP = /^\$SYS\.REQ\.ACCOUNT\.([^.]+)\.CLAIMS\.LOOKUP$/;
 const NAMED_UPDATES = ["$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.ACCOUNT.*.CLAIMS.UPDATE"];
@@ -113,7 +115,7 @@ export class ClaimsService {
     return this.#updateLoaded(jwt, named ?? "");
   }
 
-  /** Updates an account for a resolver without a store. It must be loaded, and is not persisted. */
+  /** Updates an account for a resolver without a store. The JWT itself is not persisted. */
   #updateLoaded(jwt: string, named: string): ClaimsReply {
     if (jwt === "") return this.#status(named, "jwt update error", "request body is empty");
     const decoded = this.#accounts.decode(jwt);
@@ -121,6 +123,10 @@ export class ClaimsService {
       this.#status(named, "jwt update resulted in error", error);
     if (!decoded.ok) return failed(decoded.error);
     if (decoded.claims.subject !== named) return failed("subject does not match jwt content");
+    if (this.#accounts.savesRevocations) {
+      const fault = this.#accounts.updateAndSave(named, jwt);
+      return fault === null ? this.#status(named, "jwt updated", null, SAVED) : failed(fault);
+    }
     if (this.#accounts.loaded(named) === null) return this.#status(named, "jwt update skipped");
     const fault = this.#accounts.update(named, jwt);
     return fault === null ? this.#status(named, "jwt updated") : failed(fault);
@@ -256,14 +262,14 @@ export class ClaimsService {
     return accounts.includes(systemAccount) ? "not allowed to delete system account" : accounts;
   }
 
-  #status(account: string, message: string, error: string | null = null): ClaimsReply {
+  #status(account: string, message: string, error: string | null = null, more = {}): ClaimsReply {
     const parts = [message, account, error].filter((part) => part !== null && part !== "");
     this.#log(error === null ? "debug" : "error", null, parts.join(" - "));
     const named = account === "" ? {} : { account };
     const server = this.#options.serverInfo();
     return JSON.stringify(
       error === null
-        ? { server, data: { ...named, code: 200, message } }
+        ? { server, data: { ...named, code: 200, message, ...more } }
         : { server, error: { ...named, code: 500, description: `${message} - ${error}` } },
     );
   }

@@ -13,6 +13,7 @@ import { decodeAs, type Decoded } from "../claims/jwt.ts";
 import type { TemplateLimit } from "../claims/permission-template.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { fetchAccount, type AccountResolver, type Fetched } from "./resolver.ts";
+import type { SavedRevocations } from "./saved-revocations.ts";
 import { sweeper } from "../abandoned-logins.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import type { KeysById } from "../claims/ml-dsa-claims.ts";
@@ -26,6 +27,7 @@ export type AccountLookup =
   | { readonly ok: false; readonly error: string };
 
 export interface LoadedAccount {
+  /** The claims of the JWT. Their revocations include the account's saved ones. */
   readonly claims: AccountClaims;
   readonly view: AccountClaimsView;
   /** The account JWT, or "" for the placeholder of a system account that is not available yet. */
@@ -66,6 +68,13 @@ interface Waiter {
   readonly isWaiting: () => boolean;
 }
 
+interface Platform {
+  readonly crypto: Crypto;
+  readonly log: AuthLog;
+  readonly templates: TemplateLimit;
+  readonly saved?: SavedRevocations;
+}
+
 export class OperatorAccounts {
   readonly resolver: AccountResolver;
   /** How many logins named an account that is not pinned (`/varz`). */
@@ -75,6 +84,7 @@ export class OperatorAccounts {
   #lapseLogged: Millis = -Infinity;
   readonly #crypto: Crypto;
   readonly #log: AuthLog;
+  readonly #saved: SavedRevocations | undefined;
   readonly #changed: AccountChanged;
   readonly #loaded = new Map<string, LoadedAccount>();
   /** Logins that wait for one fetch of an account. */
@@ -84,7 +94,7 @@ export class OperatorAccounts {
   constructor(
     resolver: AccountResolver,
     trust: OperatorTrust,
-    platform: { readonly crypto: Crypto; readonly log: AuthLog; readonly templates: TemplateLimit },
+    platform: Platform,
     changed: AccountChanged,
   ) {
     this.resolver = resolver;
@@ -92,6 +102,7 @@ export class OperatorAccounts {
     this.#trust = trust;
     this.#crypto = platform.crypto;
     this.#log = platform.log;
+    this.#saved = platform.saved;
     this.#changed = changed;
   }
 
@@ -199,12 +210,52 @@ export class OperatorAccounts {
       this.#log("debug", null, `Requested account update for [${key}], same claims detected`);
       return null;
     }
+    const claims = this.#successor(key, jwt, mayBeOlder);
+    if (typeof claims === "string") return claims;
+    this.#set(key, claims, jwt);
+    return null;
+  }
+
+  /** Whether pushes must go through `updateAndSave`. */
+  get savesRevocations(): boolean {
+    return this.resolver.kind === "memory" && this.#saved?.savesPushes === true;
+  }
+
+  /**
+   * As `update`, but also saves the revocations of this JWT and of the one that it replaces. It first
+   * loads an account that has had no login. The JWT applies even if the write fails.
+   */
+  updateAndSave(key: string, jwt: string): string | null {
+    const fetched = this.#loaded.has(key) ? null : fetchAccount(this.resolver, key, () => {});
+    const lookup = fetched === null ? null : this.#load(key, fetched);
+    if (lookup?.ok === false) return lookup.error;
+    const claims = this.#successor(key, jwt, false);
+    if (typeof claims === "string") return claims;
+    const replaced = this.#loaded.get(key)?.claims ?? claims;
+    const fault = this.#saved?.add(key, [replaced.revocations, claims.revocations]) ?? null;
+    this.#set(key, claims, jwt);
+    return fault === null ? null : `the revocations last only until a restart: ${fault}`;
+  }
+
+  /** Applies a change of the saved revocations' file, such as that of `frond fleet install --force`. */
+  rereadRevocations(): void {
+    const failed = (fault: string): void =>
+      this.#log("error", null, `The saved revocations stay as they are: ${fault}`);
+    for (const key of this.#saved?.reread(failed) ?? []) {
+      const jwt = this.#loaded.get(key)?.jwt ?? "";
+      const decoded = this.decode(jwt);
+      if (decoded.ok) this.#set(key, decoded.claims, jwt);
+    }
+  }
+
+  /** The claims of a JWT that may replace the account's, or an error text. */
+  #successor(key: string, jwt: string, mayBeOlder: boolean): AccountClaims | string {
     const checked = this.verify(jwt);
     if (!checked.ok) return checked.error;
     if (checked.claims.subject !== key) return "account validation failed";
-    if (!mayBeOlder && this.isNewerThan(key, checked.claims.issuedAt)) return OLDER_JWT;
-    this.#set(key, checked.claims, jwt);
-    return null;
+    return !mayBeOlder && this.isNewerThan(key, checked.claims.issuedAt)
+      ? OLDER_JWT
+      : checked.claims;
   }
 
   /** Decodes an account JWT and verifies its signature, whether or not its issuer is trusted. */
@@ -291,7 +342,9 @@ export class OperatorAccounts {
     return { ok: true, account: this.#set(key, checked.claims, fetched.jwt) };
   }
 
-  #set(key: string, claims: AccountClaims, jwt: string): LoadedAccount {
+  #set(key: string, own: AccountClaims, jwt: string): LoadedAccount {
+    const revocations = this.#saved?.beside(key, own.revocations) ?? own.revocations;
+    const claims = revocations === own.revocations ? own : { ...own, revocations };
     const before = this.#loaded.get(key)?.view ?? null;
     const signers = this.#signersOf(claims);
     const account = {

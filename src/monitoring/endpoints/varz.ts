@@ -123,6 +123,7 @@ function rest({ engine, config, pinnedAccountFails }: MonitorState): JsonObject 
     allowed_algorithms: omit(config.allowedAlgorithms ?? []),
     key_algorithms: omit(config.keyAlgorithms ?? []),
     system_account: omit(engine.options.systemAccount),
+    saves_revocations: omit(config.savesRevocations),
     pinned_account_fails: omit(pinnedAccountFails),
     slow_consumer_stats: { ...engine.counters.slowConsumers },
     stale_connection_stats: { ...engine.counters.staleConnections },

@@ -24,6 +24,7 @@ import {
   type HttpGet,
   type JwtFiles,
   type OperatorAuthOptions,
+  type SavedRevocations,
 } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import {
@@ -67,6 +68,8 @@ export interface OperatorHost {
   accountGet(): HttpGet;
   /** Throws an error that says why the directory cannot be used. */
   openDirectory(path: string): JwtFolder;
+  /** Throws a StartError if their file is damaged. */
+  openRevocations(): SavedRevocations;
   /** The current value of the `server` field in replies. */
   serverInfo(): object;
   /** Applies the exports, imports, mappings and limits of an account. */
@@ -124,7 +127,7 @@ export class OperatorMode {
       maxBytes: () => host.options.maxTemplateSize,
       reached: (account: string) => host.engine.limits.report("max_template_size", account),
     };
-    const platform = { crypto, log, templates };
+    const platform = { crypto, log, templates, saved: host.openRevocations() };
     this.accounts = new OperatorAccounts(this.#resolver, settings.trust, platform, changed);
     const { systemAccount } = settings;
     const service = new ClaimsService(
@@ -243,6 +246,7 @@ export class OperatorMode {
    */
   reloaded(): void {
     this.#followOperators();
+    this.accounts.rereadRevocations();
     if (this.#store !== null) this.#host.slices.add(this.#reloadStore(this.#store));
     this.#followOptions();
     if (this.#resolver instanceof MemoryResolver) this.#followPreload(this.#resolver);

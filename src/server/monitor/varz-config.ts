@@ -7,6 +7,7 @@ import {
   type Options,
   type WebSocketOptions,
 } from "../../config/index.ts";
+import { savesRevocations } from "../../config/frond-settings.ts";
 import { type Millis, wallTime, type WallTime } from "../../core/index.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import type {
@@ -67,6 +68,9 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     mqtt: mqttFacts(options, bound),
     tags: options.serverTags,
     metadata: options.serverMetadata,
+    get savesRevocations() {
+      return savesRevocations(options);
+    },
     featureFlags: options.featureFlags,
     allowedAlgorithms: withImpliedAlgorithms(options.allowedAlgorithms ?? []),
     maxConnectLine: options.maxConnectLine ?? 0,

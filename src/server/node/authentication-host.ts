@@ -1,9 +1,11 @@
 /** Adapts a server to the `OperatorHost` interface that authentication uses. */
+import { SavedRevocations } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
-import { type Engine, type LogLevel, stopSharing } from "../../core/index.ts";
+import { type Engine, type LogLevel, messageOf, stopSharing } from "../../core/index.ts";
 import { buildClientTls } from "../../transports/node/index.ts";
 import { applyAccount } from "../accounts/accounts.ts";
 import type { ConnectionHub } from "../../leaf/runtime/connection.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
 import type { OperatorHost } from "../accounts/operator.ts";
 import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Slices } from "../sliced-tasks.ts";
@@ -11,6 +13,7 @@ import type { System } from "../system/system.ts";
 import type { NodeCrypto } from "./crypto.ts";
 import type { MqttSlot } from "../mqtt/slot.ts";
 import { JwtDirectory } from "./files/resolver-files.ts";
+import { revocationFile } from "./files/revocation-file.ts";
 import { accountGet } from "./resolver-http.ts";
 
 /**
@@ -48,6 +51,13 @@ export function authenticationHost(server: Served): OperatorHost {
       return accountGet(buildClientTls(resolverTls, bounds));
     },
     openDirectory: (path) => new JwtDirectory(path, server.sharedTokens),
+    openRevocations() {
+      try {
+        return new SavedRevocations(revocationFile(() => server.options));
+      } catch (error) {
+        throw new StartError("BAD_OPTIONS", messageOf(error), error);
+      }
+    },
     serverInfo: () => server.system.bus.info(),
     applyAccount(view) {
       applyAccount(server.engine, view, server.options);

@@ -16,6 +16,8 @@ export class AccountModel {
   published: Version;
   readonly #resolver: Resolver;
   #deletedAt = 0;
+  /** Whether the server has saved the revocation of the right `user`. */
+  #isUserRevoked = false;
 
   constructor(resolver: Resolver, first: Version) {
     this.#resolver = resolver;
@@ -25,6 +27,7 @@ export class AccountModel {
   }
 
   grants(...rights: string[]): boolean {
+    if (this.#isUserRevoked && rights.includes("user")) return false;
     return this.inForce?.withdrawn.every((right) => !rights.includes(right)) === true;
   }
 
@@ -38,6 +41,18 @@ export class AccountModel {
     if (this.#resolver !== "full")
       this.#deletedAt = Math.min(this.#deletedAt, version.issuedAt - 1);
     if (!isSkipped || (this.#resolver === "cache" && this.inForce !== null)) this.#offer(version);
+  }
+
+  /** A push to a server with `frond.save_revocations`. It comes before `pushed`. */
+  saved(version: Version): void {
+    const { inForce } = this;
+    if (inForce !== null && version.issuedAt >= inForce.issuedAt)
+      this.#isUserRevoked ||= [inForce, version].some((one) => one.withdrawn.includes("user"));
+  }
+
+  /** `frond fleet install --force` has removed the saved revocation. */
+  forced(): void {
+    this.#isUserRevoked = false;
   }
 
   preload(version: Version): void {

@@ -21,6 +21,7 @@ const SCENES: Record<string, (t: TestContext, random: Random) => Scene> = {
   "users and a callout": (t, random) => new ConfigScene(t, random, "callout"),
   "users and a hook": (t, random) => new ConfigScene(t, random, "hook"),
   "routes and gateways": (t, random) => new ClusterScene(t, random),
+  "saved revocations": (t, random) => new OperatorScene(t, random, "memory", true),
 };
 
 for (const [index, [name, make]] of Object.entries(SCENES).entries()) {

@@ -1,8 +1,10 @@
 /** Operator mode: a tenant `APP`, an account `AUTH` whose callout places guests in it, and a bystander. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -80,9 +82,12 @@ export class OperatorScene implements Scene {
   #url = "";
   #clock = SECONDS;
   #isAuthPinned = true;
+  /** The value of `frond.save_revocations`, or null in a scene that never has it. */
+  #saves: boolean | null;
   #tag = { before: true, now: true };
 
-  constructor(t: TestContext, random: Random, resolver: Resolver) {
+  constructor(t: TestContext, random: Random, resolver: Resolver, savesRevocations = false) {
+    this.#saves = savesRevocations || null;
     [this.#t, this.#random, this.#resolver] = [t, random, resolver];
     const model = (label: Label) => new AccountModel(resolver, this.#issue(label, []));
     this.#models = {
@@ -116,6 +121,20 @@ export class OperatorScene implements Scene {
       () => this.#preload(any(), "new"),
       () => this.#preload(any(), "old"),
       () => this.#delete(any()),
+      ...(this.#saves === null ? [] : this.#fleetChanges(any)),
+    ];
+  }
+
+  /** A new JWT without an earlier revocation is that of a restored office, and an old preload is an older archive. */
+  #fleetChanges(any: () => Tenant): Scene["changes"] {
+    return [
+      () => this.#push(any(), "new"),
+      () => this.#preload(any(), "new"),
+      () => this.#force(any()),
+      () => {
+        this.#saves = this.#saves === false || this.#random.chance(0.6);
+        return this.#reload(`pushes are saved: ${this.#saves}`);
+      },
     ];
   }
 
@@ -210,7 +229,8 @@ export class OperatorScene implements Scene {
       `$SYS.REQ.ACCOUNT.${KEYS[label].public}.CLAIMS.UPDATE`,
       version.jwt,
     );
-    this.#models[label].pushed(version, answer.endsWith("skipped"));
+    if (this.#saves === true) this.#models[label].saved(version);
+    this.#models[label].pushed(version, /(?:skipped|account missing)$/.test(answer));
     return `push ${description}: ${answer}`;
   }
 
@@ -218,6 +238,17 @@ export class OperatorScene implements Scene {
     const [version, description] = this.#choose(label, age);
     this.#models[label].preload(version);
     return this.#reload(`preload ${description}`);
+  }
+
+  #force(label: Tenant): Promise<string> {
+    const file = join(this.#dir, "saved-revocations.json");
+    if (existsSync(file)) {
+      const saved = JSON.parse(readFileSync(file, "utf8")) as { accounts: object };
+      const accounts = { ...saved.accounts, [KEYS[label].public]: undefined };
+      writeFileSync(file, JSON.stringify({ ...saved, accounts }));
+    }
+    this.#models[label].forced();
+    return this.#reload(`remove the saved revocations of ${label}`);
   }
 
   async #delete(label: Tenant): Promise<string> {
@@ -259,6 +290,10 @@ export class OperatorScene implements Scene {
     const pinned = LABELS.filter((label) => label !== "AUTH" || this.#isAuthPinned);
     return operator.options({
       ...this.#proxy.options,
+      ...(this.#saves !== null && {
+        storeDir: this.#dir,
+        serverMetadata: { "frond.save_revocations": String(this.#saves) },
+      }),
       jetstream: true,
       authorization: { timeout: 50_000 },
       resolver: resolvers[this.#resolver],
