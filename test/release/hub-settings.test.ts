@@ -57,6 +57,23 @@ for (const edit of ["", "max_payload: 2MB\n"])
     else equal(folder.read("hub.conf"), hubConf(folder.record));
   });
 
+for (const [name, edit] of Object.entries({
+  unedited: (text: string) => text,
+  edited: (text: string) => `${text}max_payload: 2MB\n`,
+  "without its settings": (text: string) => text.replace(/server_metadata \{[^]*/, ""),
+}))
+  test(`a hub.conf of 0.10.0 saves revocations only after --update: ${name}`, () => {
+    const folder = FleetFolder.open(join(copyOf("0.10.0", "office"), "acme"));
+    const before = edit(folder.read("hub.conf"));
+    folder.write("hub.conf", before);
+    writeHubConf(folder, false, fail);
+    equal(folder.read("hub.conf"), before);
+    for (const update of [true, false]) {
+      writeHubConf(folder, update, fail);
+      equal(folder.read("hub.conf").match(/"frond.save_revocations": "true"/g)?.length, 1);
+    }
+  });
+
 for (const [text, sync, own] of [
   ["port: 1 # server_metadata {", "always", []],
   ['\uFEFF# a { b\r\nserver_name: "{x"\r\nServer_Metadata = { rack: "7" }\r\n', "always", ["rack"]],

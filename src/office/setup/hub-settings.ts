@@ -21,8 +21,8 @@ const FILE = "hub.conf";
 /** With `update`, the settings that the file lacks are added to it. Its edits and values stay. */
 export function writeHubConf(folder: FleetFolder, update: boolean, warn: Warn): void {
   const { record } = folder;
-  const newest = hubConf(record, record.hasHubSettings === true);
-  folder.offer(FILE, lacksSyncDelay(folder, newest) ? asIn070(folder, newest) : newest, warn);
+  const usual = withoutUnaskedSaving(folder, hubConf(record, record.hasHubSettings === true));
+  folder.offer(FILE, lacksSyncDelay(folder, usual) ? asIn070(folder, usual) : usual, warn);
   if (!update) return;
   const text = folder.read(FILE);
   const updated = isCluster(record)
@@ -33,6 +33,14 @@ export function writeHubConf(folder: FleetFolder, update: boolean, warn: Warn): 
   if (updated !== text) folder.write(FILE, updated);
   folder.update({ hasHubSettings: true });
   folder.noteGenerated(FILE, hubConf(record));
+}
+
+/** The text of 0.10.0, unless the folder already has the setting that saves revocations. */
+function withoutUnaskedSaving(folder: FleetFolder, newest: string): string {
+  if (!folder.has(FILE) || folder.isGenerated(FILE, newest)) return newest;
+  const key = "frond.save_revocations";
+  const released = newest.replace(FROND_SETTINGS[key], "");
+  return folder.isGenerated(FILE, released) || !folder.read(FILE).includes(key) ? released : newest;
 }
 
 /** Whether the file is from 0.7.0, which had the other settings. */

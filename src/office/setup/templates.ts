@@ -28,6 +28,9 @@ export const FROND_SETTINGS = {
   "frond.confine": `  # Limits what a faulty device can do to the others. The * stands for a device's name.
   "frond.confine": "${FLEET_CONFINE}"
 `,
+  "frond.save_revocations": `  # The hub keeps what "frond fleet revoke" sends it, also after a restart.
+  "frond.save_revocations": "true"
+`,
 };
 
 export const frondBlock = (): string => `

@@ -13,6 +13,7 @@ import { compareLogins, type LoginTrial } from "./logins.ts";
 import { MachineConfig } from "./machine-config.ts";
 import { describe, type InstallPlan, planInstall } from "./plan.ts";
 import { recover, Replacement } from "./replacement.ts";
+import { SavedRevocationsChange } from "./saved-revocations.ts";
 
 const UNCHANGED = "nothing was installed";
 
@@ -155,17 +156,19 @@ async function checkPorts(
 }
 
 export async function applyInstall(
-  { layout, service }: Machine,
+  { layout, service, warn }: Machine,
   { plan, options, isDevice }: CheckedInstall,
   isForced: boolean,
 ): Promise<InstallReport> {
   const replacement = new Replacement(layout, plan);
+  const revocations = new SavedRevocationsChange(layout, plan, isForced);
   // A server that was down loses nothing by files that stay.
   const keepsFiles =
     service?.state === "stopped" && !replacement.isResumed && (isForced || plan.changes.size === 0);
   let started: string | Error | undefined;
   try {
     replacement.apply();
+    revocations.apply();
     started = await service
       ?.start(options, plan.isRepeat && !isDevice)
       .catch((error: unknown) =>
@@ -178,6 +181,7 @@ export async function applyInstall(
   } catch (error) {
     let outcome = "The previous files are back in place";
     try {
+      revocations.undo();
       replacement.undo();
       await service?.undo(new MachineConfig(layout).loaded?.options ?? null, replacement.isResumed);
     } catch (second) {
@@ -185,6 +189,7 @@ export async function applyInstall(
     }
     throw new SetupError(`${UNCHANGED}: ${messageOf(error)}\n${outcome}`, { cause: error });
   }
+  for (const line of revocations.warnings) warn(line);
   if (started instanceof Error) throw started;
   return { copies: replacement.copies, started: started ?? null };
 }

@@ -81,6 +81,11 @@ export class Layout {
     return managed.read(path) ?? content;
   }
 
+  /** A folder with the server's data. Root has only the rights of the server's user there. */
+  dataFolder(path: string): GuardedFolder {
+    return new GuardedFolder(this.resolve(path), this.#system?.owner);
+  }
+
   /** The names in a folder, without its path. */
   list(name: string): string[] {
     return this.#with("read", `${name}/*`, (folder) => folder.list());

@@ -21,11 +21,10 @@ import {
 import type { Layout } from "./layout.ts";
 import { lostSettings } from "./lost-settings.ts";
 import { MachineConfig } from "./machine-config.ts";
-import { lostRevocations } from "./revocations.ts";
-
-const ACCOUNTS = "accounts.conf";
+import { ACCOUNTS, lostRevocations } from "./revocations.ts";
 
 export interface InstallPlan {
+  readonly fleet: string;
   /** Whether the machine already is this device or hub. */
   readonly isRepeat: boolean;
   /** The files to write. An unchanged one is written too, which corrects its mode. */
@@ -79,6 +78,7 @@ export function planInstall(archive: Archive, layout: Layout, goesBack = false):
   const after = new MachineConfig(layout, files);
   const accounts = files.get(ACCOUNTS);
   return {
+    fleet: manifest.fleet,
     isRepeat,
     files,
     changes,

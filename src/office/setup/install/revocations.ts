@@ -4,6 +4,8 @@ import { unverifiedClaims } from "../../../auth/index.ts";
 import { tokensOf } from "../../../config/language/tokens.ts";
 import { printable } from "../../../core/index.ts";
 
+export const ACCOUNTS = "accounts.conf";
+
 interface Account {
   readonly name: string;
   /** By a user's key or `*`, the date up to which its logins are refused. */
@@ -11,7 +13,7 @@ interface Account {
 }
 
 /** It reads the JWTs in a text, so a mistake elsewhere in the configuration cannot hide a revocation. */
-function accountsIn(text: string): Map<unknown, Account> {
+export function accountsIn(text: string): Map<unknown, Account> {
   const accounts = new Map<unknown, Account>();
   for (const token of tokensOf(text)) {
     const { sub, name, nats } = membersOf(unverifiedClaims(token.text));
@@ -24,6 +26,14 @@ function accountsIn(text: string): Map<unknown, Account> {
   return accounts;
 }
 
+export const covers = (revocations: Claims, user: string, date: number): boolean =>
+  [user, "*"].some((one) => Number(revocations[one]) >= date);
+
+export const revokeCommand = (fleet: string, account: string, user: string, date: number): string =>
+  user === "*"
+    ? `nsc revocations add-user --account ${word(account)} --user-public-key '*' --at ${date}`
+    : `frond auth user revoke ${word(user)} ${word(account)} --operator ${word(fleet)}`;
+
 /** Compares two texts of `accounts.conf`, and returns a refusal if the second lets a revoked login in again. */
 export function lostRevocations(installed: string, next: string, fleet: string): string[] {
   const after = accountsIn(next);
@@ -32,12 +42,8 @@ export function lostRevocations(installed: string, next: string, fleet: string):
     // An account that is gone admits nobody.
     if (kept === undefined) return [];
     return Object.entries(revocations)
-      .filter(([user, date]) => ![user, "*"].some((one) => Number(kept[one]) >= Number(date)))
-      .map(([user, date]) =>
-        user === "*"
-          ? `nsc revocations add-user --account ${word(name)} --user-public-key '*' --at ${Number(date)}`
-          : `frond auth user revoke ${word(user)} ${word(name)} --operator ${word(fleet)}`,
-      );
+      .filter(([user, date]) => !covers(kept, user, Number(date)))
+      .map(([user, date]) => revokeCommand(fleet, name, user, Number(date)));
   });
   if (commands.length === 0) return [];
   const text =
