@@ -108,7 +108,9 @@ slowTest(
       /^[^\n]*lacks the permission to publish to \$JS\.API\.CONSUMER\.LIST[^\n]*\n$/,
     );
 
-    equal((await fleet("forget", "b")).out, "Forgot b and discarded 2 waiting commands\n");
+    const { out, err } = await fleet("forget", "b");
+    equal(out, "Forgot b and discarded 2 waiting commands\n");
+    match(err, /login stays valid until you revoke it/);
     deepEqual(
       [(await js.state("FLEET_COMMANDS")).messages, (await js.state("FLEET_STATUS")).messages],
       [1, 1],

@@ -45,16 +45,19 @@ test("devices are filtered, sorted and escaped", async (t) => {
 
 slowTest("a verb of 0.6 without its arguments is a filter", async (t) => {
   const { server: hub } = await startHub(t);
-  const verbs = ["create", "issue", "install", "push", "readings", "key", "sign"];
+  const verbs = ["create", "issue", "install", "push", "readings", "key", "sign", "revoke"];
   for (const verb of verbs) await logIn(hub, { name: `${verb}-north` });
   const desk = new Desk(t);
   const fleet = (words: string) => desk.run(`fleet ${words} -s ${hub.monitoringUrl}`.split(" "));
-  for (const words of [...verbs, "sign north", "key --sort name"]) {
+  for (const words of [...verbs, "sign north", "revoke north", "key --sort name"]) {
     const { code, out, err } = await fleet(`${words} --json`);
     deepEqual([code, err, names(JSON.parse(out))], [0, "", `${words.split(" ")[0]}-north`]);
   }
   for (const words of ["create --hub a", `sign ${process.execPath}`, "result"])
     match((await fleet(words)).err, /required/, words);
+  const [found, mistaken] = [await fleet("revoke north"), await fleet("revoke push-north")];
+  deepEqual([found.code, found.err, mistaken.code], [0, "", 1]);
+  match(mistaken.err, /nothing was revoked: push-north is not a fleet's folder/);
   match((await fleet("sign --help")).out, /--serial/);
 });
 

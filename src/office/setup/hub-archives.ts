@@ -2,16 +2,24 @@
 import { existsSync, rmSync } from "node:fs";
 import { posix } from "node:path";
 import type { LoadedOptions } from "../../config/index.ts";
-import { printable } from "../../core/index.ts";
+import { messageOf, printable } from "../../core/index.ts";
 import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { tlsReadWith } from "../../server/node/platform.ts";
 import { querySystem } from "../../server/node/system-query.ts";
-import { DEVICE_CONF, type Files, SERVER_CONF, UNIT, writeArchive } from "./archive.ts";
+import {
+  DEVICE_CONF,
+  type Files,
+  readArchive,
+  SERVER_CONF,
+  UNIT,
+  writeArchive,
+} from "./archive.ts";
 import { SetupError } from "./errors.ts";
 import type { FleetFolder } from "./folder.ts";
 import { checkHub, type Examine, type Verdict } from "./hub-checks.ts";
 import { hasPrivilegedPort } from "./install/listeners.ts";
+import { ACCOUNTS } from "./install/revocations.ts";
 import type { FleetAccount } from "./office.ts";
 import { loadPacked, unpackedWarnings } from "./packed-config.ts";
 import { type Hub, hubName, isCluster } from "./plan.ts";
@@ -33,6 +41,10 @@ export interface HubArchive {
 export const archiveOf = (folder: FleetFolder, { host }: Hub): string =>
   folder.path(`hubs/${process.platform === "win32" ? host.replaceAll(":", "-") : host}.tar`);
 
+const accountsFile = (account: FleetAccount): Files => ({
+  [ACCOUNTS]: `${account.configText()}\n`,
+});
+
 /** A machine may still run under a former name, so that archive also gets the new certificate and revocations. */
 export function hubArchives(
   folder: FleetFolder,
@@ -47,7 +59,7 @@ export function hubArchives(
   return [...record.hubs, ...moved].map((hub) => {
     const files = {
       [SERVER_CONF]: hubServerConf(record, hub, shared),
-      "accounts.conf": `${account.configText()}\n`,
+      ...accountsFile(account),
       ...certificates,
     };
     const loaded = loadPacked(kind, files, {
@@ -142,4 +154,28 @@ export async function packHubs(
   for (const hub of record.formerHubs)
     if (!archives.some((one) => one.hub === hub)) rmSync(archiveOf(folder, hub), { force: true });
   await syncDirectory(folder.path("hubs"));
+}
+
+/**
+ * Replaces only `accounts.conf` in the hub's archives, so that no unfinished edit of another file is
+ * packed or delays a revocation. Resolves with the fault of each archive that it could not change.
+ */
+export async function packAccounts(folder: FleetFolder, account: FleetAccount): Promise<string[]> {
+  const { hubs, formerHubs } = folder.record;
+  const former = formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
+  const faults: string[] = [];
+  folder.update({ accountDate: account.issuedAt });
+  const packed = folder.nextDate();
+  for (const path of [...hubs, ...former].map((hub) => archiveOf(folder, hub)))
+    try {
+      const { manifest, files } = await readArchive(path);
+      await writeArchive(path, {
+        manifest: { ...manifest, packed },
+        files: { ...files, ...accountsFile(account) },
+      });
+      await syncDirectory(folder.path("hubs"));
+    } catch (error) {
+      faults.push(messageOf(error));
+    }
+  return faults;
 }

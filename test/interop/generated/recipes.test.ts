@@ -1,5 +1,5 @@
 /** Follows the recipes of docs/fleet-recipes.md that change keys and addresses, while the device sleeps. */
-import { deepEqual, match } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { frondServer, natsCli, natsServer, skipWithout } from "../servers.ts";
@@ -62,8 +62,10 @@ for (const kind of [frondServer, natsServer]) {
     });
 
     await t.test("a lost device is kept out, and its successor gets its name", async () => {
-      await follow("user revoke");
-      await follow("user rm");
+      const [revoke = "", replace = ""] = linesOf("fleet revoke");
+      equal(site.shell(revoke).code, kind === frondServer ? 0 : 1);
+      if (kind !== frondServer) await follow("```sh\nsudo frond fleet install hub");
+      site.run(replace);
       site.refuses("cd pump-1; frond doctor --require-login -c server.conf", /rejected|revoked/);
       match(site.run("frond fleet install acme/devices/pump-1.tar --dir new"), /accepted/);
     });

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WholeJwt } from "../../../../auth/index.ts";
 import type { Entry } from "../../client/nsc-store.ts";
-import { membersOf, nowSeconds } from "./claims.ts";
+import { type Claims, membersOf, nowSeconds } from "./claims.ts";
 
 /** The Unix time up to which the user is revoked, or null if its stored JWT is newer than that. */
 export function revokedAt(account: Entry, user: WholeJwt): number | null {
@@ -22,8 +22,24 @@ export function issueDate(account: Entry, user: WholeJwt, reinstates = false): n
 }
 
 /** A date that covers every JWT of this user. A reinstated one may be dated after the present. */
-export function revocationDate(account: Entry, user: WholeJwt): number {
+function revocationDate(account: Entry, user: WholeJwt): number {
   return Math.max(nowSeconds(), revokedAt(account, user) ?? user.issuedAt);
+}
+
+/** A user to revoke. A hub knows only the key, and a restored store may lack its JWT. */
+export interface RevokedUser {
+  readonly key: string;
+  readonly token: WholeJwt | undefined;
+}
+
+/** The account's revocations, with these users added. */
+export function revocationsWith(account: Entry, users: readonly RevokedUser[]): Claims {
+  const all = { ...membersOf(account.token.nats["revocations"]) };
+  for (const { key, token } of users)
+    all[key] = token
+      ? revocationDate(account, token)
+      : Math.max(nowSeconds(), Number(all[key] ?? 0));
+  return all;
 }
 
 /**

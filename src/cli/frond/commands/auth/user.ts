@@ -12,7 +12,6 @@ import {
   keyOf,
   limitText,
   membersOf,
-  nowSeconds,
   resign,
   roleOf,
   scopeOf,
@@ -22,7 +21,7 @@ import {
 } from "./claims.ts";
 import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
-import { issueDate, revocationDate, revokedAt, waitForLaterDate } from "./revocation.ts";
+import { issueDate, revocationsWith, revokedAt, waitForLaterDate } from "./revocation.ts";
 import { warnAboutUser } from "./user-warnings.ts";
 import { givenRights, type RightsFlags, withRights } from "./rights.ts";
 import { KEY_FLAG, type Place, placeOf, userIssuer } from "./issuer.ts";
@@ -151,18 +150,13 @@ function addRevoke(user: Command): void {
   revoke.action(async (name: string, account?: string) => {
     await waitForLaterDate(placeOf(revoke, account).account);
     const { store, operator, account: of } = placeOf(revoke, account);
-    const before = membersOf(of.token.nats["revocations"]);
-    // A hub knows only the key, and a restored store may lack its user.
     const token = isKeyId(name, "user")
       ? store
           .users(operator.name, of.name)
           .find((one) => [one.token.subject, one.name].includes(name))?.token
       : store.user(operator.name, of.name, name).token;
-    const date = token
-      ? revocationDate(of, token)
-      : Math.max(nowSeconds(), Number(before[name] ?? 0));
     changeAccount(store, operator, of, {
-      revocations: { ...before, [token?.subject ?? name]: date },
+      revocations: revocationsWith(of, [{ key: token?.subject ?? name, token }]),
     });
     const { revocationStep } = await import("../fleet/setup/revocation-step.ts");
     outLine(`Revoked user ${name}; ${revocationStep(operator, of)}`);

@@ -7,9 +7,10 @@ import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
-import { preferFilter } from "./filter-words.ts";
+import { preferFilter, type VerbAsFilter } from "./filter-words.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { ignoreOption } from "./readings/ignore.ts";
+import { addRevokeCommand } from "./revoke-command.ts";
 import { mergeReports, ORDERS, type RosterSelection, select } from "./select.ts";
 import { addSetupCommands } from "./setup/commands.ts";
 import { addSigningCommands } from "./signing-commands.ts";
@@ -23,11 +24,15 @@ interface ListFlags extends RosterSelection {
   readonly ignore?: readonly string[];
 }
 
+const LOGIN_STAYS =
+  'Its login stays valid until you revoke it. For a generated fleet, run "frond fleet revoke FOLDER NAME".';
+
 export function addFleet(program: Command): void {
   const fleet = program
     .command("fleet")
     .description("Set up, list and manage the devices below a hub");
   addSetupCommands(fleet);
+  addRevokeCommand(fleet);
   const list = fleet
     .command("ls", { isDefault: true })
     .alias("list")
@@ -56,11 +61,17 @@ An ordinary login reads the streams of frond fleet init. The roster of a Frond h
 frond links; with a user of the system account, the rosters of all cluster members are combined.
 The exit code is 1 if a listed device is offline, if --silent lists any, or if something is unknown.`,
     );
-  let note = "";
+  let verb: VerbAsFilter | null = null;
   program.hook("preSubcommand", (_, command) => {
-    if (command === fleet) note = preferFilter(fleet, list, program.args.slice(1));
+    if (command === fleet) verb = preferFilter(fleet, list, program.args.slice(1));
   });
-  list.action((words: string[], flags: ListFlags) => listDevices(list, words, flags, note));
+  list.action((words: string[], flags: ListFlags) => listDevices(list, words, flags, verb));
+  addForget(fleet);
+  addStreamCommands(fleet);
+  addSigningCommands(fleet);
+}
+
+function addForget(fleet: Command): void {
   const forget = fleet
     .command("forget")
     .description("Retire a device, so that it is no longer reported")
@@ -76,7 +87,7 @@ With an ordinary login, this deletes the device's consumer, commands and status 
 The roster of a Frond hub forgets only an offline device, and needs a user of the system account,
 which reaches all cluster members, or write access to one hub's store_dir. The monitoring port
 cannot change anything. The spool that a template has made for the device is deleted.
-A device that logs in again is listed again: revoke its credentials to keep it out.`,
+The login stays valid, and a device that uses it is listed again. See frond fleet revoke.`,
     );
   forget.action(async (name: string, flags: ForgetFlags) => {
     const streams = await import("./streams/run.ts");
@@ -86,9 +97,8 @@ A device that logs in again is listed again: revoke its credentials to keep it o
       const { forgetDevice } = await import("./forget.ts");
       outLine(printable(await forgetDevice(to, name, flags)));
     });
+    process.stderr.write(`${LOGIN_STAYS}\n`);
   });
-  addStreamCommands(fleet);
-  addSigningCommands(fleet);
 }
 
 /** The note is for a person. A script gets it only with an error. */
@@ -96,7 +106,7 @@ async function listDevices(
   list: Command,
   words: string[],
   flags: ListFlags,
-  note: string,
+  verb: VerbAsFilter | null,
 ): Promise<void> {
   if (flags.ignore !== undefined && flags.silent === undefined)
     throw new CliError("--ignore needs --silent");
@@ -105,14 +115,17 @@ async function listDevices(
     // Imported lazily, so that other commands do not load the server's code.
     const streams = await import("./streams/run.ts");
     const to = target(list);
-    await streams.list(to, words, flags, () => listRoster(to, words, flags));
+    const count = await streams.list(to, words, flags, () => listRoster(to, words, flags));
+    if (count === 0 && verb?.ifEmpty !== undefined) throw new CliError(verb.ifEmpty);
     isListed = true;
   } finally {
-    if (note !== "" && (!isListed || process.stderr.isTTY)) process.stderr.write(`${note}\n`);
+    if (verb !== null && (!isListed || process.stderr.isTTY))
+      process.stderr.write(`${verb.note}\n`);
   }
 }
 
-async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<void> {
+/** Resolves with the number of listed devices. */
+async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<number> {
   if (flags.silent !== undefined)
     throw new CliError("--silent needs a login of a fleet's account, such as its --context");
   const { openSource } = await import("../../client/reports.ts");
@@ -122,7 +135,7 @@ async function listRoster(to: Target, words: readonly string[], flags: ListFlags
   outLine(flags.json === true ? safeJson(devices, 2) : renderFleet(report, devices));
   if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
   const missing = printable((report.missing_members ?? []).join(", "));
-  if (missing === "") return;
+  if (missing === "") return devices.length;
   const advice = 'If a member will not return, run "frond fleet forget MEMBER"';
   throw new CliError(
     `the offline devices of missing cluster members are unknown: ${missing}. ${advice}`,

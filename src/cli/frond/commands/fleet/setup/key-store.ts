@@ -24,7 +24,7 @@ export function ensureAccount(name: string): string {
   return store.account(name, name).token.subject;
 }
 
-function placeOfFleet({ dir, record }: FleetFolder): Place {
+export function placeOfFleet({ dir, record }: FleetFolder): Place {
   const store = new NscStore();
   const account = store.accounts(record.name).find(({ token }) => token.subject === record.account);
   if (account === undefined)

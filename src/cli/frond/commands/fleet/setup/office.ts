@@ -10,6 +10,7 @@ import {
   trustedAuthorities,
 } from "../../../../../office/setup/office.ts";
 import { hubUrls } from "../../../../../office/setup/plan.ts";
+import type { Target } from "../../../client/connect.ts";
 import {
   type ContextSettings,
   ContextStore,
@@ -82,23 +83,36 @@ function saveContext(folder: FleetFolder, tell: Office["warn"]): void {
   for (const key of keys) folder.noteGenerated(`context ${key}`, own[key]);
 }
 
-/** Logs in with the folder's files, so that another selected context or login cannot lead to another account. */
-export async function atHub<T>(
+/** Uses the folder's files, so that another selected context or login cannot lead to another account. */
+export function hubTarget(globals: Globals, folder: FleetFolder): Target {
+  const own = ownSettings(folder);
+  const saved = savedContext(folder);
+  const base = saved?.creds === own.creds ? saved : { ...emptySettings(), ...own };
+  return { globals, settings: { ...base, url: globals.server ?? base.url } };
+}
+
+export function atHub<T>(
   globals: Globals,
   folder: FleetFolder,
   work: (fleet: FleetManager) => Promise<T>,
 ): Promise<T> {
-  const own = ownSettings(folder);
-  const saved = savedContext(folder);
-  const base = saved?.creds === own.creds ? saved : { ...emptySettings(), ...own };
-  const settings = { ...base, url: globals.server ?? base.url };
-  const deadline = performance.now() + globals.timeoutMs;
+  return loggedIn(hubTarget(globals, folder), folder, withManager, work);
+}
+
+/** Runs `work` with the connection that `open` makes. It waits for a hub that is starting. */
+export async function loggedIn<Connection, T>(
+  to: Target,
+  folder: FleetFolder,
+  open: (to: Target, work: (connection: Connection) => Promise<T>) => Promise<T>,
+  work: (connection: Connection) => Promise<T>,
+): Promise<T> {
+  const deadline = performance.now() + to.globals.timeoutMs;
   for (;;) {
     let isConnected = false;
     try {
-      return await withManager({ globals, settings }, (fleet) => {
+      return await open(to, (connection) => {
         isConnected = true;
-        return work(fleet);
+        return work(connection);
       });
     } catch (error) {
       if (isConnected) throw error;
@@ -107,7 +121,7 @@ export async function atHub<T>(
         error instanceof Error && error.cause instanceof Error && isUnreachable(error.cause);
       if (!mayBeStarting || performance.now() > deadline)
         throw new CliError(
-          `cannot log in at ${redactedUrl(settings.url)}: ${errorText(error)}. Check that the hub runs with its archive from ${folder.path("hubs")}, and that its port is open to the office`,
+          `cannot log in at ${redactedUrl(to.settings.url)}: ${errorText(error)}. Check that the hub runs with its archive from ${folder.path("hubs")}, and that its port is open to the office`,
         );
       await sleep(RETRY_PAUSE);
     }

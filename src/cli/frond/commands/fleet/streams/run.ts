@@ -183,12 +183,14 @@ async function silentAmong(
   );
 }
 
-export function list(
+/** Resolves with the number of listed devices. */
+export async function list(
   to: Target,
   words: readonly string[],
   flags: ListFlags,
-  inRoster: () => Promise<void>,
-): Promise<void> {
+  inRoster: () => Promise<number>,
+): Promise<number> {
+  let count = 0;
   const inStreams = async (manager: FleetManager, stream: StreamInfo | ApiError): Promise<void> => {
     if (flags.account !== undefined)
       throw new CliError("--account needs a user of the system account");
@@ -215,8 +217,12 @@ export function list(
     for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
     if (fleet.gaps.length > 0) throw new CliError(fleet.gaps.join("; "));
+    count = devices.length;
   };
-  return inStreamsOrRoster(to, flags.config !== undefined, inStreams, inRoster);
+  await inStreamsOrRoster(to, flags.config !== undefined, inStreams, async () => {
+    count = await inRoster();
+  });
+  return count;
 }
 
 export function forget(
