@@ -13,6 +13,8 @@ import type { ConfigPlaces } from "./source-positions.ts";
 export interface FrondSettings {
   /** Whether spools keep the stored and retained copies of MQTT messages, for brokers behind their links. */
   readonly spoolsCopies: boolean;
+  /** Whether a connected client of MQTT 3 gets an unacknowledged message again after `ack_wait`. */
+  readonly repeatsMqtt: boolean;
   /** With "always", a file stream syncs before it acknowledges or delivers a message. */
   readonly sync: "always" | "interval";
   /** With `sync`, how long the live readings of spools may wait for a shared sync. */
@@ -72,7 +74,16 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     default: "true",
     example: "false",
     expected: '"true" or "false"',
-    parse: parseBoolean,
+    parse: parseFlag,
+  },
+  repeatsMqtt: {
+    key: "frond.mqtt_repeat",
+    description:
+      'Whether a connected MQTT 3 client gets an unacknowledged message again after `ack_wait`. With "false", only a reconnect repeats it, so a slow client handles each message once.',
+    default: "true",
+    example: "false",
+    expected: '"true" or "false"',
+    parse: parseFlag,
   },
   expiryDelay: {
     key: "frond.expiry_delay",
@@ -99,14 +110,14 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     default: "false",
     example: "true",
     expected: '"true" or "false"',
-    parse: parseBoolean,
+    parse: parseFlag,
   },
 };
 
 /** The rows for the manual and the doctor. */
 export const FROND_SETTING_DOCS: readonly FrondSettingDoc[] = Object.values(ROWS);
 
-function parseBoolean(text: string): boolean | undefined {
+function parseFlag(text: string): boolean | undefined {
   return [true, false].find((value) => String(value) === text.toLowerCase());
 }
 

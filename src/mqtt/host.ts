@@ -17,6 +17,8 @@ export interface MqttSettings {
   readonly ackWait: Millis;
   /** Whether `ack_wait` is set. Otherwise a connected member of a shared subscription keeps its open jobs. */
   readonly hasAckWait: boolean;
+  /** Whether a connected client of MQTT 3 gets an open delivery again after `ackWait`. */
+  readonly repeats: boolean;
   readonly maxAckPending: number;
   /** The limit on open QoS 2 deliveries to a client of MQTT 3, which cannot announce its own. */
   readonly maxQos2Pending: number;

@@ -285,7 +285,7 @@ export class Outgoing {
   }
 
   #repeat(now: Millis): void {
-    const { ackWait, hasAckWait } = this.#context.host.settings;
+    const { ackWait, hasAckWait, repeats } = this.#context.host.settings;
     // A client that has not read the first transmission gains nothing from a second.
     const isBacklogged = this.#client.link.queued > 0;
     let next = now + ackWait;
@@ -294,7 +294,7 @@ export class Outgoing {
       // A worker would run its job twice.
       if (delivery.copy === SHARED_COPY && !hasAckWait) continue;
       if (delivery.sentAt + ackWait > now) next = Math.min(next, delivery.sentAt + ackWait);
-      else if (!isBacklogged) due.push(delivery);
+      else if (repeats && !isBacklogged) due.push(delivery);
     }
     for (const delivery of due) {
       delivery.isDuplicate = true;

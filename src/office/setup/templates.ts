@@ -121,7 +121,8 @@ listen: "127.0.0.1:${ports.devicePort}"
 http: "127.0.0.1:${ports.deviceMonitorPort}"
 mqtt { listen: "127.0.0.1:${ports.deviceMqttPort}" }
 # The hub is no MQTT broker, so the spool needs each message only once.
-server_metadata { "frond.spool_mqtt_copies": "false" }
+# A slow MQTT program gets no repeats while it is connected. Frond 0.10.0 ignores that key.
+server_metadata { "frond.spool_mqtt_copies": "false", "frond.mqtt_repeat": "false" }
 
 include "config/device.conf"
 `;

@@ -169,6 +169,7 @@ export class MqttService implements MqttHost {
     return {
       ...withMqttDefaults(options),
       hasAckWait: options.ackWait > 0,
+      repeats: frondSettings(this.#server.options).repeatsMqtt,
       authTimeout: options.authorization?.timeout || usualTimeout,
     };
   }

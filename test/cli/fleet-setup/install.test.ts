@@ -174,7 +174,7 @@ test("install names each frond. key and the sync interval that an archive remove
     [hub, /"frond.confine".*/, "frond.confine"],
     [hub, /, sync_interval: 5s/, "sync_interval"],
     [future, /^server_metadata[^]*/m, "frond.future"],
-    [device, /^server_metadata.*/m, "frond.spool_mqtt_copies"],
+    [device, /^server_metadata.*/m, "frond.spool_mqtt_copies, frond.mqtt_repeat"],
   ] as const) {
     const [dir, archive] = [await machineWith(present), without(present, parts)];
     equal(/removes the settings (.*?)\. /.exec(await install(dir, archive))?.[1], lost);
