@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { frondSettings, loadConfigText } from "../../src/config/index.ts";
 import { FleetFolder } from "../../src/office/setup/folder.ts";
-import { writeHubConf } from "../../src/office/setup/hub-settings.ts";
+import { writeDevicePorts, writeHubConf } from "../../src/office/setup/hub-settings.ts";
 import { planOf } from "../../src/office/setup/plan.ts";
 import { FROND_SETTINGS, hubConf } from "../../src/office/setup/templates.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
@@ -73,6 +73,17 @@ for (const [name, edit] of Object.entries({
       equal(folder.read("hub.conf").match(/"frond.save_revocations": "true"/g)?.length, 1);
     }
   });
+
+test("the devices of a 0.10.0 fleet lose MQTT's repeats only after --update", () => {
+  const folder = FleetFolder.open(join(copyOf("0.10.0", "office"), "acme"));
+  const before = folder.read("device-ports.conf");
+  writeDevicePorts(folder, false, fail);
+  equal(folder.read("device-ports.conf"), before);
+  for (const update of [true, false]) {
+    writeDevicePorts(folder, update, fail);
+    match(folder.read("device-ports.conf"), /"frond.mqtt_repeat": "false"/);
+  }
+});
 
 for (const [text, sync, own] of [
   ["port: 1 # server_metadata {", "always", []],

@@ -8,7 +8,7 @@ import { renewCertificates } from "./certificates.ts";
 import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts";
 import { archiveOf, checkArchives, hubArchives, packHubs } from "./hub-archives.ts";
 import type { Examine } from "./hub-checks.ts";
-import { writeHubConf } from "./hub-settings.ts";
+import { writeDevicePorts, writeHubConf } from "./hub-settings.ts";
 import {
   authorityFile,
   CONFIG_KEY,
@@ -18,7 +18,7 @@ import {
   OFFICE_USER,
 } from "./office.ts";
 import { type CreateFlags, hubUrls, isCluster, type Plan, planOf } from "./plan.ts";
-import { deviceConf, devicePortsConf } from "./templates.ts";
+import { deviceConf } from "./templates.ts";
 
 const GITIGNORE = ".gitignore";
 const SECRETS = ["*key.pem", "*.key", "*.creds", "*.tar", "*.part"];
@@ -66,7 +66,7 @@ export function createFleet(
     const { refusals, warnings } = checkArchives(folder, archives, forDevices, office.examine);
     for (const warning of warnings) office.warn(warning);
     refuse("no archive was written", refusals, flags.force === true, office.warn);
-    folder.offer("device-ports.conf", devicePortsConf(folder.record), office.warn);
+    writeDevicePorts(folder, flags.update === true, office.warn);
     folder.offer("device.conf", forDevices, office.warn);
     office.saveContext(folder, office.warn);
     await packHubs(folder, account, archives);

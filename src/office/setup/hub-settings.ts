@@ -1,6 +1,6 @@
 /**
- * Writes `hub.conf`. A fleet of an earlier release gets the later settings only on request, because they
- * change how its hub behaves, and `create` is also repeated for each renewal and revocation.
+ * Writes `hub.conf` and `device-ports.conf`. A fleet of an earlier release gets the later settings only on request,
+ * because they change how its servers behave, and `create` is also repeated for each renewal and revocation.
  */
 import { parseFile } from "../../config/language/parser.ts";
 import { messageOf } from "../../core/index.ts";
@@ -9,6 +9,7 @@ import { SetupError, type Warn } from "./errors.ts";
 import type { FleetFolder } from "./folder.ts";
 import { isCluster } from "./plan.ts";
 import {
+  devicePortsConf,
   frondBlock,
   FROND_SETTINGS,
   hubConf,
@@ -21,7 +22,9 @@ const FILE = "hub.conf";
 /** With `update`, the settings that the file lacks are added to it. Its edits and values stay. */
 export function writeHubConf(folder: FleetFolder, update: boolean, warn: Warn): void {
   const { record } = folder;
-  const usual = withoutUnaskedSaving(folder, hubConf(record, record.hasHubSettings === true));
+  const newest = hubConf(record, record.hasHubSettings === true);
+  const key = "frond.save_revocations";
+  const usual = textInUse(folder, FILE, key, [newest.replace(FROND_SETTINGS[key], ""), newest]);
   folder.offer(FILE, lacksSyncDelay(folder, usual) ? asIn070(folder, usual) : usual, warn);
   if (!update) return;
   const text = folder.read(FILE);
@@ -35,12 +38,23 @@ export function writeHubConf(folder: FleetFolder, update: boolean, warn: Warn): 
   folder.noteGenerated(FILE, hubConf(record));
 }
 
-/** The text of 0.10.0, unless the folder already has the setting that saves revocations. */
-function withoutUnaskedSaving(folder: FleetFolder, newest: string): string {
-  if (!folder.has(FILE) || folder.isGenerated(FILE, newest)) return newest;
-  const key = "frond.save_revocations";
-  const released = newest.replace(FROND_SETTINGS[key], "");
-  return folder.isGenerated(FILE, released) || !folder.read(FILE).includes(key) ? released : newest;
+/** With `update`, an edited file gets the newest text beside it. */
+export function writeDevicePorts(folder: FleetFolder, update: boolean, warn: Warn): void {
+  const [name, newest] = ["device-ports.conf", devicePortsConf(folder.record)];
+  const released = devicePortsConf(folder.record, false);
+  const usual = textInUse(folder, name, "frond.mqtt_repeat", [released, newest]);
+  folder.offer(name, update ? newest : usual, warn);
+}
+
+/** Chooses the text of 0.10.0, unless the file is new or already has the key that the newest text adds. */
+function textInUse(
+  folder: FleetFolder,
+  name: string,
+  key: string,
+  [released, newest]: readonly [string, string],
+): string {
+  if (!folder.has(name) || folder.isGenerated(name, newest)) return newest;
+  return folder.isGenerated(name, released) || !folder.read(name).includes(key) ? released : newest;
 }
 
 /** Whether the file is from 0.7.0, which had the other settings. */

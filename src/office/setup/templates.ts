@@ -112,7 +112,12 @@ const heading = (plan: Plan, name: string, source: string): string =>
 server_name: ${quote(name)}
 `;
 
-export const devicePortsConf = ({ ports }: Plan): string =>
+const DEVICE_SETTINGS = `# A slow MQTT program gets no repeats while it is connected. Frond 0.10.0 ignores that key.
+server_metadata { "frond.spool_mqtt_copies": "false", "frond.mqtt_repeat": "false" }`;
+const DEVICE_SETTINGS_OF_0_10_0 = 'server_metadata { "frond.spool_mqtt_copies": "false" }';
+
+/** Without `isNewest`, the text is that of 0.10.0. */
+export const devicePortsConf = ({ ports }: Plan, isNewest = true): string =>
   `# A device's ports and data. After an edit, repeat "frond fleet issue", and install the new archives.
 store_dir: "data"
 
@@ -121,8 +126,7 @@ listen: "127.0.0.1:${ports.devicePort}"
 http: "127.0.0.1:${ports.deviceMonitorPort}"
 mqtt { listen: "127.0.0.1:${ports.deviceMqttPort}" }
 # The hub is no MQTT broker, so the spool needs each message only once.
-# A slow MQTT program gets no repeats while it is connected. Frond 0.10.0 ignores that key.
-server_metadata { "frond.spool_mqtt_copies": "false", "frond.mqtt_repeat": "false" }
+${isNewest ? DEVICE_SETTINGS : DEVICE_SETTINGS_OF_0_10_0}
 
 include "config/device.conf"
 `;
