@@ -72,7 +72,8 @@ test("the advised values are those of a generated hub, and the others are the de
   const [taken = "", declined = ""] = [2, 3].map(
     (i) => `${HUB}server_metadata { ${fixes.map((fix) => `${fix[1]}: ${fix[i]}`).join(", ")} }`,
   );
-  deepEqual(settingsOf(taken), settingsOf(frondBlock()));
+  // Only `frond fleet revoke` needs that key, and it gives the advice itself.
+  deepEqual(settingsOf(taken), { ...settingsOf(frondBlock()), saveRevocations: false });
   deepEqual(settingsOf(declined), settingsOf(HUB));
   for (const text of [taken, declined])
     equal(examine([saved(text)]).filter(({ problem }) => problem.includes("frond.")).length, 0);
