@@ -4,7 +4,7 @@ import { dirname, resolve } from "node:path";
 import type { RevocationFile, RevocationsByAccount } from "../../../auth/index.ts";
 import { savesRevocations } from "../../../config/frond-settings.ts";
 import type { Options } from "../../../config/index.ts";
-import { messageOf, parseJson } from "../../../core/index.ts";
+import { json, messageOf } from "../../../core/index.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { makeFoldersDurably } from "./durable-folders.ts";
 import { readOptionalFile } from "./optional-file.ts";
@@ -13,6 +13,8 @@ export const REVOCATION_FILE = "saved-revocations.json";
 export const REVOCATION_REMEDY =
   'Restore the file. Or remove it, start the server, and send the revocations again with "frond fleet revoke FOLDER" at the office';
 const VERSION = 1;
+/** A declared map would take `null` for an empty one, and so hide damage. */
+const CONTENT = json.struct("revocations", { version: json.int, accounts: json.any });
 
 /** `options` returns the current options. */
 export function revocationFile(options: () => Options): RevocationFile {
@@ -52,11 +54,10 @@ export function revocationsText(accounts: RevocationsByAccount): string {
 
 /** Throws the reason why the text is damaged. */
 export function parseRevocations(text: string): RevocationsByAccount {
-  const parsed = parseJson(text.trim());
-  if (!parsed.ok) throw new Error("it is not valid JSON");
-  const content = mapOf(parsed.value, "its content", (value) => value);
-  if (content.get("version") !== VERSION) throw new Error(`its version is not ${VERSION}`);
-  return mapOf(content.get("accounts"), '"accounts"', (users, account) =>
+  const read = json.readStruct(text.trim(), CONTENT);
+  if (!read.ok) throw new Error(read.error);
+  if (read.value.version !== VERSION) throw new Error(`its version is not ${VERSION}`);
+  return mapOf(read.value.accounts, '"accounts"', (users, account) =>
     mapOf(users, `the entry of ${account}`, (date, user) => {
       if (typeof date !== "number") throw new Error(`the date of ${user} is not a number`);
       return date;
