@@ -32,9 +32,7 @@ export function routeAuthorizer(
   if (user === "") return null;
   const inUrls = routes.flatMap((url) => url.password ?? []);
   const seen = (): string[] => [...inUrls, ...routeLogins(engine).map(({ pass }) => pass)];
-  const passwords = new RoutePasswords(crypto, { password, previousPassword, seen }, (text) =>
-    engine.log("warn", null, text),
-  );
+  const passwords = new RoutePasswords(crypto, { password, previousPassword, seen });
   return (asked, later) => {
     const failed = (place: string, error: unknown): void => {
       logFailure(engine, null, place, error);

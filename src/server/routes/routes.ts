@@ -24,11 +24,10 @@ import { now } from "../../leaf/runtime/clock.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { Connection } from "../../leaf/runtime/connection.ts";
 import { addressesToSelf } from "../listen/urls.ts";
-import { routeAuthorizer, routeLogins } from "./authorize.ts";
+import { routeAuthorizer } from "./authorize.ts";
 import { RouteDial, type RouteTarget } from "./dial.ts";
 import { Gossip } from "./gossip.ts";
 import { pinnedAccounts, routeOptions } from "./options.ts";
-import { isAssumed } from "./passwords.ts";
 import { Addresses } from "./addresses.ts";
 import type { RoutesHost } from "./host.ts";
 
@@ -315,9 +314,6 @@ export class Routes {
     const isFirstOfPool = pool.filter((one) => one !== null).length === 1;
     // A dedicated route may come up before the first route of the pool.
     if (route.isDedicated || isFirstOfPool) this.#gossip.announce(link, route.info);
-    // This login's password may show whether two hashes are of one password.
-    if (route.credentials !== null && routeLogins(this.#engine).some(isAssumed))
-      this.#engine.protocols.route.reconfigured();
   }
 
   #down({ route }: Link, isLast: boolean): void {

@@ -4,7 +4,6 @@ import { test, type TestContext } from "node:test";
 import { hashSync } from "bcryptjs";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { routeLogins } from "../../../src/server/routes/authorize.ts";
-import { isAssumed } from "../../../src/server/routes/passwords.ts";
 import { logged, makeCertificate, until } from "../peers.ts";
 import { isMesh, type Member, member, neighbours } from "./members.ts";
 
@@ -96,19 +95,17 @@ async function startRotation(one: Member): Promise<void> {
   await until("the checks", () => logins.every(({ knownPasswords }) => knownPasswords?.size === 2));
 }
 
-test("a rotation whose hashes are salted anew at each step keeps the routes", async (t) => {
+test("members with the password in their URLs keep their routes through a salted rotation", async (t) => {
   const one = await member(t, "n1", [], { cluster: hashed("old") });
   const two = await member(t, "n2", [{ ...one, route: dialled([one], "old")[0] ?? "" }]);
   await isMesh(one, two);
-  const past = closings([one, two]).length;
+  const past = closings([two]).length;
   await startRotation(one);
+  await reload(one, { ...hashed("new"), routes: dialled([one], "new") });
+  const logins = routeLogins(one.server.inner.engine);
+  await until("the checks", () => logins.every(({ knownPasswords }) => knownPasswords?.size === 1));
   await (await traffic([one, two])).end();
-  await reload(one, hashed("new"));
-  await logged(one.log, /Routes stay open/);
-  await (await traffic([one, two])).end();
-  assert.deepEqual(closings([one, two]).slice(past), []);
-  await reload(one, hashed("third"));
-  await logged(two.log, /Authorization Violation/);
+  assert.deepEqual(closings([two]).slice(past), []);
 });
 
 /** A member that only listens is in a rotation, and has the routes of a member with the old password. */
@@ -124,6 +121,12 @@ async function rotating(t: TestContext) {
   return { one, two, join };
 }
 
+test("a third password at the end of a rotation closes the routes of the first", async (t) => {
+  const { one, two } = await rotating(t);
+  await reload(one, hashed("third"));
+  await logged(two.log, /Authorization Violation/);
+});
+
 test("another route's login shows that a rotation ends with a third password", async (t) => {
   const { one, two, join } = await rotating(t);
   await join("n3", "new");
@@ -131,20 +134,20 @@ test("another route's login shows that a rotation ends with a third password", a
   await logged(two.log, /Authorization Violation/);
 });
 
-test("the first login with a third password closes the routes that were assumed to know it", async (t) => {
-  const { one, two, join } = await rotating(t);
-  await reload(one, hashed("third"));
-  await logged(one.log, /Routes stay open/);
-  await join("n3", "third");
+test("a member that only listens closes its routes after a new salt, and its peers return", async (t) => {
+  const { one, two } = await rotating(t);
+  await reload(one, hashed("new"));
   await logged(two.log, /Authorization Violation/);
+  await reload(two, { routes: dialled([one], "new") });
+  await isMesh(one, two);
 });
 
-test("a login with the rotated password confirms the routes that were assumed to know it", async (t) => {
+test("another route's login shows that a new salt is of the rotated password", async (t) => {
   const { one, two, join } = await rotating(t);
-  await reload(one, hashed("new"));
-  await logged(one.log, /Routes stay open/);
   await join("n3", "new");
-  await until("the checks", () => !routeLogins(one.server.inner.engine).some(isAssumed));
+  await reload(one, hashed("new"));
+  const logins = routeLogins(one.server.inner.engine).filter(({ pass }) => pass === "old");
+  await until("the checks", () => logins.every(({ knownPasswords }) => knownPasswords?.size === 1));
   assert.ok(neighbours(one).includes("n2"));
   assert.deepEqual(
     two.log.filter((line) => line.includes("Authorization Violation")),
