@@ -32,6 +32,8 @@ export class ServiceThread {
   readonly #waiting = new Map<number, Waiting>();
   #lastCommand = 0;
   #fault: Error | null = null;
+  /** False during the start and the stop, whose callers get the fault instead. */
+  #isRunning = false;
   #ending: Promise<void> | null = null;
 
   private constructor({ dir, hub, log, crashed }: ServiceThreadOptions) {
@@ -53,12 +55,16 @@ export class ServiceThread {
           () => {},
         );
     });
-    this.#worker.on("error", (error) => {
+    const ended = (error: Error): void => {
+      if (this.#fault !== null) return;
       this.#fault = error;
-      const { size } = this.#waiting;
       for (const id of this.#waiting.keys()) this.#done(id, error);
-      if (size === 0) crashed(error);
-    });
+      if (this.#isRunning) crashed(error);
+    };
+    this.#worker.on("error", ended);
+    this.#worker.on("exit", (code) =>
+      ended(new Error(`the account service's thread has exited with code ${code}`)),
+    );
   }
 
   /** Resolves when the service answers requests. Rejects if it cannot start. */
@@ -66,10 +72,12 @@ export class ServiceThread {
     const thread = new ServiceThread(options);
     try {
       await Promise.all([thread.#command("start"), options.hub]);
+      if (thread.#fault !== null) throw thread.#fault;
     } catch (error) {
       await thread.#worker.terminate();
       throw error;
     }
+    thread.#isRunning = true;
     return thread;
   }
 
@@ -85,6 +93,7 @@ export class ServiceThread {
   }
 
   async #end(): Promise<void> {
+    this.#isRunning = false;
     if (this.#fault === null) await this.#command("stop");
     await this.#worker.terminate();
   }

@@ -7,7 +7,7 @@ import { initService, startService } from "../../src/service/index.ts";
 import { ServiceThread } from "../../src/service/service-thread.ts";
 import { connect } from "@nats-io/transport-node";
 import { newKey } from "../../src/service/setup/init.ts";
-import { until } from "../interop/servers.ts";
+import { frondCli, Running, until } from "../interop/servers.ts";
 import { accountJwt, crypto, userOf } from "./registry.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { slowTest } from "../support/slow.ts";
@@ -24,6 +24,24 @@ slowTest("a service that cannot start says why, and leaves its address free", as
   await again.stop();
   await rejects(fetch(again.operatorUrl));
 });
+
+for (const [when, exit] of [
+  ["while it starts", "process.exit(0)"],
+  ["later", 'setInterval(() => require("node:fs").existsSync("end") && process.exit(0), 20)'],
+] as const) {
+  slowTest(`the command fails and says why if the thread exits ${when}`, async (t) => {
+    const home = directory();
+    await initService(join(home, "ngs"));
+    const preload = join(home, "exit.cjs");
+    writeFileSync(preload, `if (require("node:worker_threads").workerData?.dir) ${exit};`);
+    const command = [...frondCli.command, "service", "start", "ngs"];
+    const service = new Running(t, command, home, { NODE_OPTIONS: `--require "${preload}"` });
+    if (when === "later") await service.said(/Service is ready/);
+    writeFileSync(join(home, "end"), "");
+    equal(await service.ended(), 1);
+    await service.said(/the account service's thread has exited with code 0/);
+  });
+}
 
 slowTest(
   "a hub admits the accounts that its service signed, also after a restart, and stores no JWT twice",
