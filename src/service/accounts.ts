@@ -18,8 +18,8 @@ import { type AccountRow, type Change, closedReason, stoppedText } from "./store
 import { type AccountStore, StoreError, type ServiceLog } from "./store/account-store.ts";
 import { WindowedLimit } from "./http/rate-limit.ts";
 import { sameName, type ServiceOptions } from "./options.ts";
-import type { BackgroundPacer } from "./background-pacer.ts";
-import { closedLimits, type Limits, type Plan } from "./plans/plan.ts";
+import type { BackgroundPacer, Step } from "./background-pacer.ts";
+import { closedLimits, type Limits, type Plan, withStorage } from "./plans/plan.ts";
 import {
   hasLimits,
   readPost,
@@ -71,7 +71,6 @@ export interface Pushed {
   readonly row: AccountRow;
   readonly plan: Plan;
   readonly isNew: boolean;
-  readonly published: boolean;
 }
 
 interface Draft {
@@ -93,8 +92,6 @@ const EMPTY_ROW: Omit<AccountRow, "account" | "plan"> = {
   blocked: "",
   pending: null,
 };
-
-const WORKERS = 8;
 
 /** Servers accept requests of 1 MiB, and another plan can make a token a little longer. */
 const MAX_TOKEN = 1024 * 1024 - 1024;
@@ -142,7 +139,7 @@ export class ServiceAccounts {
       return { row: await this.#commit(draft), plan, isNew: row === null };
     });
     const published = await this.#deps.publish(account);
-    if (typeof published === "boolean") return { ...pushed, published };
+    if (typeof published === "boolean") return pushed;
     throw new Refusal(
       502,
       "HUB",
@@ -176,14 +173,15 @@ export class ServiceAccounts {
     return isOwn ? token.jwt : null;
   }
 
-  /** What the servers need for this version of an account. A deleted account has no token. */
-  async delivery(row: AccountRow): Promise<Delivery> {
+  /** What the servers need for this version of an account. */
+  async delivery(account: string): Promise<Delivery> {
     const { signer, operators } = this.settings;
+    const row = this.find(account) ?? this.known(account);
+    const closed = row.state === "deleted" ? "deleted" : "closed";
     return {
-      account: row.account,
-      token: row.state === "deleted" ? null : await this.#token(row),
+      token: closedReason(row) === null ? await this.#token(row) : closed,
       limits: this.limitsOf(row),
-      isClosed: closedReason(row) !== null,
+      signedAt: row.signedAt,
       operators,
       sign: (claims, limits) =>
         signAccount(this.#deps.crypto, signer, claims, limits, row.signedAt),
@@ -212,23 +210,25 @@ export class ServiceAccounts {
     return token;
   }
 
-  /** A file lacks the changes of limits that were made while it was unreadable. */
+  /**
+   * A file lacks the changes of limits that were made while it was unreadable.
+   *
+   * `nsc pull` needs a closed account's claims, but a `URL` resolver sends the same request. So a
+   * closed token whose imports or exports could reach the account's streams gets no JetStream.
+   */
   #upToDate(row: AccountRow, jwt: string): StoredToken | TokenFault {
     const { crypto } = this.#deps;
     const token = peekToken(row.account, jwt);
     if (token === null) return DAMAGED;
+    const isOpen = closedReason(row) === null;
+    const isCurrent = token.issuedAt >= row.signedAt && !hasOverflow(jwt);
     // Outdated claims must not get a newer date, unless the token admits nobody.
-    const isUsable = token.issuedAt >= row.takenAt || closedReason(row) !== null;
-    if (!isUsable || (token.issuedAt >= row.signedAt && !hasOverflow(jwt))) return token;
+    if (isOpen && (isCurrent || token.issuedAt < row.takenAt)) return token;
     const claims = storedClaims(crypto, jwt);
     if (claims === null) return DAMAGED;
-    const signed = signAccount(
-      crypto,
-      this.settings.signer,
-      claims,
-      this.limitsOf(row),
-      row.signedAt,
-    );
+    const isSharing = "imports" in claims.nats || "exports" in claims.nats;
+    const limits = isOpen || !isSharing ? this.limitsOf(row) : withStorage(this.limitsOf(row), 0);
+    const signed = signAccount(crypto, this.settings.signer, claims, limits, row.signedAt);
     return peekToken(row.account, signed) ?? DAMAGED;
   }
 
@@ -247,14 +247,12 @@ export class ServiceAccounts {
     what: Change,
     edit: (row: AccountRow) => Partial<AccountRow>,
   ): Promise<AccountRow> {
-    const { row, next } = await this.#mutex.take(account, async () => {
+    const next = await this.#mutex.take(account, () => {
       const row = this.known(account);
-      const draft = { what, by, row: { ...row, ...edit(row) }, ownerClaims: null };
-      return { row, next: await this.#commit(draft) };
+      return this.#commit({ what, by, row: { ...row, ...edit(row) }, ownerClaims: null });
     });
-    // The servers may have refused an earlier attempt at the same change.
-    const isRepeated = what === "suspend" || what === "resume" || what === "plan";
-    if (next.signedAt === row.signedAt && !isRepeated) return next;
+    // An unchanged token is sent too, because the servers may have refused an earlier attempt.
+    if (what === "plan asked") return next;
     const published = await this.#deps.publish(account);
     if (by !== "service") requireLimits(published);
     return next;
@@ -376,34 +374,24 @@ export class ServiceAccounts {
     return same ? { ...row, takenAt: issuedAt, signedAt: issuedAt, mark: this.#markOf(row) } : null;
   }
 
-  async #inParallel(accounts: readonly string[], work: (account: string) => Promise<unknown>) {
-    const left = accounts.values();
-    const worker = async (): Promise<void> => {
-      for (const account of left) {
-        await this.#deps.pace.pause();
-        if (this.#ended) return;
-        try {
-          await work(account);
-        } catch (error) {
-          const reason = messageOf(error);
-          this.#deps.log("error", `Account ${account} could not be signed: ${reason}`);
-        }
-      }
-    };
-    await Promise.all(Array.from({ length: WORKERS }, worker));
+  #inParallel(accounts: readonly string[], work: Step): Promise<void> {
+    const step: Step = (account) =>
+      work(account).catch((error: unknown) => {
+        this.#deps.log("error", `Account ${account} could not be signed: ${messageOf(error)}`);
+      });
+    return this.#deps.pace.each(accounts, step, () => this.#ended);
   }
 
   /** Signs the account if its claims, limits or key changed, and waits for the disk. */
   async #commit({ what, by, row, ownerClaims }: Draft): Promise<AccountRow> {
     const { store, crypto } = this.#deps;
     const mark = this.#markOf(row);
-    let next: AccountRow = row;
+    // Tools keep the newer token, so each of ours must be newer than any that they hold.
+    const signedAt = Math.max(Math.floor(crypto.now() / 1000), row.signedAt + 1, row.postedAt);
+    let next: AccountRow = row.state === "deleted" ? { ...row, signedAt } : row;
     let jwt: string | undefined;
     if (row.state !== "deleted" && (ownerClaims !== null || mark !== row.mark)) {
       const claims = ownerClaims ?? (await this.#claims(store.row(row.account) ?? row));
-      // Tools keep the newer token, so each of ours must be newer than any that they hold.
-      const now = Math.floor(crypto.now() / 1000);
-      const signedAt = Math.max(now, row.signedAt + 1, row.postedAt);
       const takenAt = ownerClaims === null ? row.takenAt : signedAt;
       // An unreadable token stays as it is. The change still counts, so that it can close the account.
       next = { ...row, mark: claims === null ? "" : mark, signedAt, takenAt };

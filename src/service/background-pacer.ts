@@ -6,6 +6,9 @@ import type { Millis } from "../core/index.ts";
 
 const PAUSE: Millis = 1;
 const PAUSE_UNDER_LOAD: Millis = 10;
+const WORKERS = 8;
+
+export type Step = (account: string) => Promise<unknown>;
 
 export class BackgroundPacer {
   #last: Promise<void> = Promise.resolve();
@@ -16,8 +19,21 @@ export class BackgroundPacer {
     this.#hasRequest = true;
   }
 
+  /** Runs one step for each account, a few at a time, until `isOver`. */
+  async each(accounts: readonly string[], step: Step, isOver: () => boolean): Promise<void> {
+    const left = accounts.values();
+    const worker = async (): Promise<void> => {
+      for (const account of left) {
+        await this.#pause();
+        if (isOver()) return;
+        await step(account);
+      }
+    };
+    await Promise.all(Array.from({ length: WORKERS }, worker));
+  }
+
   /** Called before each step. Concurrent workers continue one at a time. */
-  pause(): Promise<void> {
+  #pause(): Promise<void> {
     this.#last = this.#last.then(async () => {
       const time = this.#hasRequest ? PAUSE_UNDER_LOAD : PAUSE;
       this.#hasRequest = false;

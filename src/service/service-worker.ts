@@ -3,12 +3,13 @@
  * commands as messages and answers each.
  */
 import { MessageChannel, parentPort, workerData, type MessagePort } from "node:worker_threads";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { errorOf } from "../core/index.ts";
 import { peekClaims } from "../auth/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
 import { portConnector } from "../server/node/thread-port.ts";
 import { readServiceFolder } from "./setup/folder.ts";
-import { connectToHub } from "./hub/hub-connection.ts";
+import { connectToHub, hubConnector } from "./hub/hub-connection.ts";
 import { AccountService } from "./service.ts";
 
 export interface ServiceWork {
@@ -58,11 +59,13 @@ let lastToken = 0;
 const post = (message: WorkerMessage, transfer: readonly MessagePort[] = []): void =>
   parentPort?.postMessage(message, transfer);
 
-function hub(): Parameters<typeof connectToHub>[1] {
-  if (hubUrl !== null) return hubUrl;
+const dial = (hub: Parameters<typeof connectToHub>[1], name?: string): Promise<NatsConnection> =>
+  connectToHub(readServiceFolder(dir, crypto), hub, crypto, name);
+
+function connectToOwnHub(): Promise<NatsConnection> {
   const { port1, port2 } = new MessageChannel();
   post({ hub: port2 }, [port2]);
-  return portConnector(port1, MAX_PENDING);
+  return dial(portConnector(port1, MAX_PENDING));
 }
 
 function handOver(account: string, jwt: string): Promise<boolean> {
@@ -80,7 +83,7 @@ async function execute(what: WorkerCommand["what"]): Promise<void> {
   service = await AccountService.start(folder, {
     crypto,
     log: (level, text) => post({ log: [level, text] }),
-    connect: () => connectToHub(readServiceFolder(dir, crypto), hub(), crypto),
+    connect: hubUrl === null ? connectToOwnHub : hubConnector(hubUrl, dial),
     joinsHub: hubUrl !== null,
     ...(hubUrl === null && { handOver }),
   });

@@ -14,7 +14,6 @@ import type { ServiceFolder } from "./setup/folder.ts";
 import { askHook } from "./plans/approval-hook.ts";
 import { type HttpAnswer, type HttpRequest, HttpServer, plainText } from "./http/http-server.ts";
 import { HubLink } from "./hub/hub-link.ts";
-import type { Delivery, Published } from "./hub/token-delivery.ts";
 import { hubAddresses } from "./setup/hub-addresses.ts";
 import { type Mail, sendMail } from "./plans/mail.ts";
 import { NodeDisk } from "./store/node-disk.ts";
@@ -79,16 +78,16 @@ export class AccountService {
         return isCurrent() && deps.handOver(account, jwt);
       },
       accounts: () => this.#accounts(),
-      delivery: (account) => this.#delivery(account),
-      version: (account) => this.#version(account),
+      delivery: async (account) =>
+        account === this.#system.id ? this.#system.jwt : this.#registry.delivery(account),
+      row: (account) => store.row(account),
     });
-    const publish = (account: string): Promise<Published> => this.#hub.publish(account);
     this.#registry = new ServiceAccounts(settingsOf(folder), {
       store,
       crypto,
       log,
       pace,
-      publish,
+      publish: (account) => this.#hub.publish(account),
     });
     const send = (mail: Mail): Promise<void> => this.#send(mail);
     this.#meter = new UsageMeter(usage, {
@@ -118,7 +117,7 @@ export class AccountService {
       operatorJwt: () => this.#folder.operatorJwt,
       systemAccount: () => this.#system,
       limitsReached: http.reached,
-      hubIsUp: () => this.#hub.isUp,
+      hub: this.#hub,
       now: () => crypto.now(),
     });
   }
@@ -157,10 +156,10 @@ export class AccountService {
       await http.close();
       throw error;
     }
-    service.#hub.start();
+    const greeted = service.#hub.start();
     service.#meter.start();
     service.#catchingUp = service.#catchUp();
-    await service.#hub.greeted();
+    await greeted;
     return service;
   }
 
@@ -227,21 +226,15 @@ export class AccountService {
     }
   }
 
-  *#accounts(): Generator<string> {
-    yield this.#system.id;
-    for (const row of this.#store.rows()) if (row.state !== "deleted") yield row.account;
-    // The servers may have been down during a deletion, and then still admit the account.
-    for (const row of this.#store.rows()) if (row.state === "deleted") yield row.account;
-  }
-
-  async #delivery(account: string): Promise<string | Delivery | null> {
-    if (account === this.#system.id) return this.#system.jwt;
-    const row = this.#store.row(account);
-    return row === null ? null : this.#registry.delivery(row);
-  }
-
-  #version(account: string): unknown {
-    return account === this.#system.id ? this.#system : this.#store.row(account);
+  /**
+   * The latest changes come first, because the servers may have been down during them. Deleted
+   * accounts follow the others, because each waits for the answers of a whole cluster.
+   */
+  #accounts(): readonly string[] {
+    const rows = [...this.#store.rows()].toSorted((one, other) => other.signedAt - one.signedAt);
+    const keys = (isDeleted: boolean): string[] =>
+      rows.filter(({ state }) => (state === "deleted") === isDeleted).map((row) => row.account);
+    return [this.#system.id, ...keys(false), ...keys(true)];
   }
 }
 

@@ -130,11 +130,10 @@ test("a malformed response from the hub does not affect other responses", async 
     handOver: async () => false,
     accounts: () => [],
     crypto,
-    delivery: async () => null,
-    version: () => null,
+    delivery: async () => "",
+    row: () => null,
   });
-  link.start();
-  await link.greeted();
+  await link.start();
   deepEqual(
     (await link.stats()).filter(({ server }) => server === "N"),
     [{ server: "N", accounts: stats }],

@@ -3,12 +3,13 @@ import { equal } from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext, type TestOptions } from "node:test";
-import type { Msg, NatsConnection } from "@nats-io/transport-node";
-import { decodeSeed } from "../../src/auth/index.ts";
+import { connect, type Msg, type NatsConnection } from "@nats-io/transport-node";
+import { decodeSeed, encodeJwt } from "../../src/auth/index.ts";
 import { startServer } from "../../src/server/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { connectToHub } from "../../src/service/hub/hub-connection.ts";
 import { startService } from "../../src/service/index.ts";
+import { completeLimits } from "../../src/service/plans/plan.ts";
 import { AccountService } from "../../src/service/service.ts";
 import { readServiceFolder } from "../../src/service/setup/folder.ts";
 import { initService } from "../../src/service/setup/init.ts";
@@ -27,11 +28,24 @@ export type HubKind = "Frond" | "nats-server" | "built-in";
 const PLANS = `plans [
   { name: Large, default: true, limits { conns: 100 } }
   { name: Single, limits { conns: 1 } }
+  { name: Team, limits { conns: 100, disk_storage: 10M } }
 ]`;
 const UNLIMITED = { subs: -1, data: -1, payload: -1 };
 const crypto = new NodeCrypto();
 
+function userJwt(account: Signer, user = USER): string {
+  const nats = { ...UNLIMITED, type: "user", version: 2 };
+  return account.jwt({ iat: 1_700_000_000, iss: account.id, sub: user.id, nats });
+}
+
 export const seconds = (): number => Math.floor(Date.now() / 1000);
+
+interface HubOptions {
+  readonly maxPayload?: number;
+  readonly hasStreams?: boolean;
+  /** Whether the hub fetches the accounts from the service's URL. */
+  readonly fetches?: boolean;
+}
 
 type Declarer = (
   name: string,
@@ -53,14 +67,16 @@ export class HubRig {
   #stopHub: (() => Promise<unknown>) | null = null;
   #hubDir = directory();
   #port = 0;
+  readonly #options: HubOptions;
 
-  private constructor(t: TestContext, kind: HubKind) {
+  private constructor(t: TestContext, kind: HubKind, options: HubOptions) {
+    this.#options = options;
     this.#t = t;
     this.#kind = kind;
   }
 
-  static async start(t: TestContext, kind: HubKind, maxPayload?: number): Promise<HubRig> {
-    const rig = new HubRig(t, kind);
+  static async start(t: TestContext, kind: HubKind, hub: HubOptions = {}): Promise<HubRig> {
+    const rig = new HubRig(t, kind, hub);
     t.after(async () => {
       for (const client of rig.#clients) client.close();
       await rig.stopService();
@@ -71,28 +87,35 @@ export class HubRig {
     await initService(rig.dir, { ...options, ...ports }, crypto);
     const file = join(rig.dir, "service.conf");
     const text = readFileSync(file, "utf8").replace(/plans \[[^]*\]/, PLANS);
-    writeFileSync(file, text.replace("per_address: 10", "per_address: 1000"));
+    const streams =
+      hub.hasStreams === true ? 'jetstream { store_dir: "streams", max_file_store: 15M }' : "";
+    writeFileSync(file, text.replace("per_address: 10", "per_address: 1000") + streams);
     const folder = readServiceFolder(rig.dir, crypto);
     rig.#port = folder.hub.options.port;
     Object.assign(rig.api, { dir: rig.dir, url: folder.publicUrl });
-    await rig.startHub({ maxPayload });
-    await rig.startService();
+    // A `URL` resolver needs the service at its start.
+    if (hub.fetches === true) await rig.startService();
+    await rig.startHub();
+    if (hub.fetches === true) await rig.published(1);
+    else await rig.startService();
     return rig;
   }
 
-  async startHub({ isEmpty = false, maxPayload = 1024 * 1024 } = {}): Promise<void> {
+  async startHub({ isEmpty = false } = {}): Promise<void> {
     if (isEmpty) this.#hubDir = directory();
-    const [operator, dir, port] = [join(this.dir, "operator.jwt"), this.#hubDir, this.#port];
+    const { maxPayload = 1024 * 1024, hasStreams = false, fetches = false } = this.#options;
+    const resolver = fetches
+      ? `: URL("${this.api.url}/jwt/v1/accounts/")`
+      : `{ type: full, dir: "${this.#hubDir}", timeout: "50ms" }`;
+    const config = `listen: "127.0.0.1:${this.#port}"\noperator: "${join(this.dir, "operator.jwt")}"
+      max_payload: ${maxPayload}\nresolver ${resolver}
+      ${hasStreams ? `jetstream { store_dir: "${join(this.dir, "streams")}", max_file_store: 15M }` : ""}`;
     if (this.#kind === "Frond") {
-      const options = { host: "127.0.0.1", port, operator: [operator], maxPayload };
-      const hub = await startServer({
-        ...options,
-        resolver: { type: "full", dir, timeout: "50ms" },
-      });
+      const configFile = join(this.dir, "hub.conf");
+      writeFileSync(configFile, config);
+      const hub = await startServer({ configFile });
       this.#stopHub = () => hub.stop();
     } else if (this.#kind === "nats-server") {
-      const config = `listen: "127.0.0.1:${port}"\noperator: "${operator}"\nmax_payload: ${maxPayload}
-        resolver { type: full, dir: "${dir}", timeout: "50ms" }`;
       const hub = await ServerUnderTest.start(this.#t, natsServer, config);
       this.#stopHub = () => (hub.child.kill("SIGKILL"), hub.ended());
     }
@@ -119,11 +142,11 @@ export class HubRig {
   async startService(): Promise<void> {
     const log = (_level: string, text: string): void => void this.lines.push(text);
     const folder = readServiceFolder(this.dir, crypto);
-    const connect = () => connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
+    const dial = () => connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
     this.#service =
       this.#kind === "built-in"
         ? await startService(this.dir, { log })
-        : await AccountService.start(folder, { crypto, log, connect, joinsHub: true });
+        : await AccountService.start(folder, { crypto, log, connect: dial, joinsHub: true });
   }
 
   async stopService(): Promise<void> {
@@ -137,6 +160,13 @@ export class HubRig {
     const connection = await connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
     this.#t.after(() => connection.close());
     return connection;
+  }
+
+  /** A token that the operator has signed without the service. */
+  operatorToken({ id }: Signer, iat: number): string {
+    const { seed, key } = readServiceFolder(this.dir, crypto).signer;
+    const nats = { limits: completeLimits({}), type: "account", version: 2 };
+    return encodeJwt(crypto, seed, key, { iat, name: "own", sub: id, nats });
   }
 
   hubHolds({ id }: Signer): boolean {
@@ -199,12 +229,23 @@ export class HubRig {
     return this.api.ask("PUT", `/api/v1/accounts/${account.id}/plan`, { plan }, proof);
   }
 
-  async login(account: Signer): Promise<Connection | null> {
-    const nats = { ...UNLIMITED, type: "user", version: 2 };
-    const jwt = account.jwt({ iat: 1_700_000_000, iss: account.id, sub: USER.id, nats });
+  /** An official client of the account. */
+  async client(account: Signer): Promise<NatsConnection> {
+    const authenticator = (nonce = "") => ({
+      jwt: userJwt(account),
+      nkey: "",
+      sig: USER.sign(nonce),
+    });
+    const servers = `127.0.0.1:${this.#port}`;
+    const client = await connect({ servers, authenticator, reconnect: false });
+    this.#t.after(() => client.close());
+    return client;
+  }
+
+  async login(account: Signer, user = USER): Promise<Connection | null> {
     const client = new Connection(this.#port);
     this.#clients.push(client);
-    return (await client.login({ jwt }, USER)) ? client : null;
+    return (await client.login({ jwt: userJwt(account, user) }, user)) ? client : null;
   }
 
   async admits(account: Signer): Promise<boolean> {

@@ -42,7 +42,7 @@ for (const kind of ["Frond", "nats-server", "built-in"] satisfies HubKind[]) {
     `${kind}: an account is limited, suspended and deleted with any claims`,
     options,
     async (t) => {
-      const rig = await HubRig.start(t, kind, MAX_PAYLOAD);
+      const rig = await HubRig.start(t, kind, { maxPayload: MAX_PAYLOAD });
       const bystander = await rig.open(new Signer("account", "neighbour"));
       for (const [what, claims] of Object.entries(CLAIMS)) {
         const tenant = new Signer("account", what);
@@ -145,7 +145,13 @@ for (const kind of ["Frond", "nats-server", "built-in"] satisfies HubKind[]) {
       const { status, text } = await rig.push(tenant, {}, BAD_MAPPING);
       equal(status, 502);
       match(text, /the servers refuse it: .*mapping/);
-      for (const verb of ["suspend", "resume"]) equal((await rig.admin(tenant, verb)).status, 200);
+      equal(await rig.admits(tenant), false);
+      equal((await rig.admin(tenant, "suspend")).status, 200);
+      // The suspension has replaced the last claims that the hub took, so it needs a correction.
+      match(
+        (await rig.admin(tenant, "resume")).text,
+        /stored, but the servers refuse it: .*mapping/,
+      );
       equal(await rig.admits(tenant), false);
       await rig.open(tenant);
     },
@@ -177,48 +183,21 @@ test("a suspension or deletion that the hub refuses fails, each time", async (t)
   equal((await rig.api.admin("GET", `/${tenant.id}`)).body["state"], "suspended");
 });
 
-slowTest(
-  "a member that refuses a suspension after another's answer gets it without the claims",
-  async (t) => {
-    const rig = await HubRig.start(t, "Frond");
-    const tenant = new Signer("account", "tenant");
-    equal((await rig.push(tenant, {}, { description: "disliked" })).status, 200);
-    const member = await rig.system();
-    const taken: string[] = [];
-    member.subscribe(`$SYS.REQ.ACCOUNT.${tenant.id}.CLAIMS.UPDATE`, {
-      callback: (_, message) => {
-        const claims = JSON.stringify(claimsIn(message.string()));
-        if (!claims.includes("disliked")) taken.push(claims);
-        else message.respond('{"error":{"description":"no"}}');
-      },
-    });
-    await member.flush();
-    equal((await rig.admin(tenant, "suspend")).status, 200);
-    await rig.eventually("no other token comes", async () => taken.length > 0);
-    match(taken.join(), /"conn":0/);
-  },
-);
-
-test("a closed account goes without the imports that a server would have to search for", async (t) => {
+test("a closed account goes without any claim of its owner", async (t) => {
   const rig = await HubRig.start(t, "Frond");
-  const [tenant, known, refused, unknown] = ["tenant", "known", "refused", "unknown"].map(
-    (name) => new Signer("account", name),
-  ) as [Signer, Signer, Signer, Signer];
-  equal((await rig.push(known)).status, 200);
-  equal((await rig.push(refused, {}, BAD_MAPPING)).status, 502);
-  const exporters = [known.id, refused.id, unknown.id];
-  const imports = exporters.map((account) => ({ type: "stream", account, subject: account }));
-  equal((await rig.push(tenant, {}, { imports })).status, 200);
+  const [tenant, exporter] = [new Signer("account", "tenant"), new Signer("account", "exporter")];
+  const imports = [{ type: "stream", account: exporter.id, subject: "owned" }];
+  const exports = [{ type: "stream", subject: "owned.too" }];
+  equal((await rig.push(tenant, {}, { imports, exports, description: "owned" })).status, 200);
   const system = await rig.system();
-  const held = async (): Promise<string[]> => {
+  const held = async (): Promise<number> => {
     const answer = await system.request(`$SYS.REQ.ACCOUNT.${tenant.id}.CLAIMS.LOOKUP`, "", {
       timeout: 60_000,
     });
-    const claims = JSON.stringify(claimsIn(answer.string()));
-    return exporters.filter((account) => claims.includes(account));
+    return JSON.stringify(claimsIn(answer.string())).split("owned").length - 1;
   };
   equal((await rig.admin(tenant, "suspend")).status, 200);
-  deepEqual(await held(), [known.id]);
+  equal(await held(), 0);
   equal((await rig.admin(tenant, "resume")).status, 200);
-  deepEqual(await held(), exporters);
+  equal(await held(), 3);
 });

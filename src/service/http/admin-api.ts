@@ -12,7 +12,7 @@ const MAX_REASON = 200;
 const ACTIVE = { state: "active", reason: "" } as const;
 
 export async function answerAdmin(
-  { registry, meter }: ApiDeps,
+  { registry, meter, hub }: ApiDeps,
   { method, path, body }: HttpRequest,
 ): Promise<HttpAnswer> {
   const show = (row: AccountRow): object => {
@@ -24,6 +24,8 @@ export async function answerAdmin(
       usage: meter.of(row.account),
     };
   };
+  const changed = (row: AccountRow): HttpAnswer =>
+    json(200, { ...show(row), published: !hub.isUnanswered(row.account) });
   const [account = "", verb = ""] = path.slice(PREFIX.length + 1).split("/");
   if (!path.startsWith(PREFIX)) throw new Refusal(404, "NOT_FOUND", "there is nothing here");
   if (method === "GET" && account === "") {
@@ -45,18 +47,15 @@ export async function answerAdmin(
   switch (`${method} ${verb}`) {
     case "POST suspend": {
       const suspended = { state: "suspended", reason: reasonIn(body) } as const;
-      return json(
-        200,
-        show(await registry.change(account, "operator", "suspend", () => suspended)),
-      );
+      return changed(await registry.change(account, "operator", "suspend", () => suspended));
     }
     case "POST resume":
-      return json(200, show(await registry.change(account, "operator", "resume", () => ACTIVE)));
+      return changed(await registry.change(account, "operator", "resume", () => ACTIVE));
     case "POST delete":
-      return json(200, show(await registry.delete(account)));
+      return changed(await registry.delete(account));
     case "POST restore": {
       const { row, jwt } = members(body);
-      return json(200, show(await registry.restore(account, savedRow(row), String(jwt))));
+      return changed(await registry.restore(account, savedRow(row), String(jwt)));
     }
     default:
       throw new Refusal(404, "NOT_FOUND", "there is nothing here");

@@ -1,6 +1,7 @@
 /** What the HTTP routes need from the rest of the service. */
 import type { ServiceAccounts } from "../accounts.ts";
 import type { Challenges } from "./challenges.ts";
+import type { HubLink } from "../hub/hub-link.ts";
 import type { PlanChanges } from "../plans/plan-changes.ts";
 import type { UsageMeter } from "../plans/usage-meter.ts";
 import type { HubAddresses } from "../setup/hub-addresses.ts";
@@ -10,6 +11,7 @@ export interface ApiDeps {
   readonly planChanges: PlanChanges;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
+  readonly hub: Pick<HubLink, "isUp" | "isUnanswered">;
   /** How often each limit of the HTTP server was reached. */
   readonly limitsReached: ReadonlyMap<string, number>;
   addresses(): HubAddresses;
@@ -17,6 +19,5 @@ export interface ApiDeps {
   installHint(): string;
   operatorJwt(): string;
   systemAccount(): { readonly id: string; readonly jwt: string };
-  hubIsUp(): boolean;
   now(): number;
 }

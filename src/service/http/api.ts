@@ -69,7 +69,7 @@ export class Api {
         "the system account belongs to the operator of this service",
       );
     }
-    const { plan, row, isNew, published } = await this.#deps.registry.push(account, body, origin);
+    const { plan, row, isNew } = await this.#deps.registry.push(account, body, origin);
     this.counts.pushed++;
     const lines = [`plan ${plan.name}: ${describePlan(plan)}`];
     if (isNew) {
@@ -79,7 +79,7 @@ export class Api {
     }
     if (row.blocked !== "")
       lines.push("the month's data is used up: the account is closed until it ends");
-    if (!published)
+    if (this.#deps.hub.isUnanswered(account))
       lines.push(
         "stored; the servers do not answer now and will get the account when they are back",
       );
@@ -99,7 +99,7 @@ export class Api {
       case "GET /verify":
         return pageAnswer();
       case "GET /healthz":
-        return json(200, { status: "ok", hub: this.#deps.hubIsUp() ? "connected" : "away" });
+        return json(200, { status: "ok", hub: this.#deps.hub.isUp ? "connected" : "away" });
       case "GET /metrics":
         return metrics(this.#deps, this.counts, request.isLocal);
       case "GET /api/v1/service": {

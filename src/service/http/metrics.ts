@@ -10,7 +10,7 @@ export function metrics(
   isLocal: boolean,
 ): HttpAnswer {
   const out = new MetricsWriter();
-  out.metric("frond_service_hub_up", "gauge").add("", deps.hubIsUp());
+  out.metric("frond_service_hub_up", "gauge").add("", deps.hub.isUp);
   const pushes = out.metric("frond_service_pushes_total", "counter");
   pushes.add(labelSet({ result: "taken" }), counts.pushed);
   pushes.add(labelSet({ result: "refused" }), counts.refused);

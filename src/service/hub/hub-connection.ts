@@ -9,12 +9,17 @@ import { systemRoots, trustAnchors } from "../../transports/node/index.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
 
 const TIMEOUT = 5000;
+/** Two unanswered PINGs end the connection, so a member that dies silently is left within 12 s. */
+const PINGS = { pingInterval: 4000, maxPingOut: 2 };
+/** How many announced addresses are remembered. */
+const MAX_MEMBERS = 32;
 
-/** Logs in with `sys.creds`; `hub` is a server of this process or a URL. */
+/** Logs in with `sys.creds`; `hub` is a server of this process or URLs with commas. */
 export async function connectToHub(
   folder: ServiceFolder,
   hub: InProcessConnector | string,
   crypto: Crypto,
+  certificateName?: string,
 ): Promise<NatsConnection> {
   const [jwt = "", seed = ""] = sections(folder.creds);
   // The client signs in JavaScript, which would take much of the start time.
@@ -32,9 +37,44 @@ export async function connectToHub(
     return connectInProcess(hub, options);
   }
   if (/^wss?:/i.test(hub)) throw new Error("the hub's URL must start with nats:// or tls://");
-  const tls = /^tls:/i.test(hub) && { tls: {} };
+  const tls = /(^|,) *tls:/i.test(hub) && { tls: {} };
   const roots = (): string[] => trustedRoots(folder);
-  return connectOverTcp({ ...options, servers: hub, timeout: TIMEOUT, ...tls }, { roots });
+  const network = { servers: hub.split(","), timeout: TIMEOUT, ...PINGS, ...tls };
+  return connectOverTcp({ ...options, ...network }, { roots, name: certificateName });
+}
+
+/** Returns a function that connects to `urls`, or else to a member that the hub has announced. */
+export function hubConnector(
+  urls: string,
+  dial: (url: string, name?: string) => Promise<NatsConnection>,
+): () => Promise<NatsConnection> {
+  // The network can forge an announcement, so a member's certificate must name the configured host.
+  const [, scheme = "", ipv6, host] =
+    /^(\w+:\/\/)?(?:[^,]*@)?(?:\[(.*?)\]|([^:/,]*))/.exec(urls) ?? [];
+  let cluster: string | undefined;
+  let known: readonly string[] = [];
+  const followUpdates = async (hub: NatsConnection): Promise<void> => {
+    const updates = hub.status()[Symbol.asyncIterator]();
+    cluster = hub.info?.cluster ?? cluster;
+    // A member that has left stays listed, because it may be the first to return.
+    do known = [...new Set([...(hub.info?.connect_urls ?? []), ...known])].slice(0, MAX_MEMBERS);
+    while ((await updates.next()).done !== true);
+  };
+  const dialMember = async (address: string): Promise<NatsConnection> => {
+    const member = await dial(scheme + address, ipv6 ?? host);
+    if (member.info?.cluster === cluster) return member;
+    await member.close();
+    throw new Error("a server of another cluster has that address");
+  };
+  return async () => {
+    const configured = dial(urls);
+    // The members are dialled together, because each unreachable one takes the whole timeout.
+    const attempts = (await configured.catch(() => null)) ? [configured] : known.map(dialMember);
+    const hub = await Promise.any(attempts).catch(() => configured);
+    for (const one of attempts)
+      one.then((it) => (it === hub ? followUpdates(it) : it.close())).catch(() => undefined);
+    return hub;
+  };
 }
 
 /** The system's roots, and the service's own certificate, which its hub often has as well. */

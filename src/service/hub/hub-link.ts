@@ -3,6 +3,7 @@
  * tokens, publishes all tokens after each connect, and polls usage. It reconnects until it is
  * stopped.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/transport-node";
 import {
   listOf,
@@ -13,19 +14,13 @@ import {
   type ValueOf,
 } from "../../core/bytes/json-struct.ts";
 import { messageOf, type Millis } from "../../core/index.ts";
+import { type AccountRow, shownState } from "../store/account-row.ts";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { Crypto } from "../../auth/index.ts";
-import { printable } from "../../core/bytes/redaction.ts";
-import {
-  resultOf,
-  TokenDelivery,
-  type Delivery,
-  type Published,
-  type Servers,
-  type Verdict,
-} from "./token-delivery.ts";
-import { HubRequests } from "./hub-requests.ts";
+import { TokenDelivery, type Delivery, type Published } from "./token-delivery.ts";
+import { ANSWER_WITHIN, HubRequests } from "./hub-requests.ts";
 import type { BackgroundPacer } from "../background-pacer.ts";
+import { KeyedMutex } from "../keyed-mutex.ts";
 
 export interface HubDeps {
   readonly log: ServiceLog;
@@ -41,9 +36,9 @@ export interface HubDeps {
   /** All accounts to publish, the system account first. */
   accounts(): Iterable<string>;
   /** What to publish now: the system account's token, or a version of another account. */
-  delivery(account: string): Promise<string | Delivery | null>;
-  /** A value that changes whenever the account does; null for an unknown account. */
-  version(account: string): unknown;
+  delivery(account: string): Promise<string | Delivery>;
+  /** Null for the system account. */
+  row(account: string): AccountRow | null;
 }
 
 /** One server's totals for one account, since that server started. */
@@ -60,14 +55,10 @@ export interface ServerStats {
   readonly accounts: readonly AccountStat[];
 }
 
-const ANSWER_WITHIN: Millis = 2000;
 const RETRY_FIRST: Millis = 100;
 const MAX_RETRY: Millis = 2000;
-const CONCURRENCY = 8;
 /** The rounds between two attempts to read a token, or to close an account despite a refusal. */
 const RETRY_PAUSE = { unreadable: 2, refused: 15 } as const;
-/** A server's reason can quote the owner's claims. */
-const MAX_REASON = 500;
 /** How long to wait for the answer of one more cluster member. */
 const STATS_WITHIN: Millis = 1000;
 
@@ -75,18 +66,15 @@ export class HubLink {
   readonly #deps: HubDeps;
   /** Null while disconnected. */
   #hub: HubRequests | null = null;
-  #stopped = false;
-  #retry: NodeJS.Timeout | null = null;
+  readonly #stopping = new AbortController();
   /** Accounts to publish again, each with the number of rounds to skip before that. */
   readonly #missed = new Map<string, number>();
   /** The last refusal of each account, so that a retry does not log it again. */
   readonly #refusals = new Map<string, string>();
+  readonly #mutex = new KeyedMutex();
+  /** The deliveries that wait for the mutex, by its key. */
+  readonly #queued = new Map<string, Promise<Published>>();
   #running: Promise<void> = Promise.resolve();
-  #wake: () => void = () => {};
-  #greeted: () => void = () => {};
-  readonly #greeting = new Promise<void>((resolve) => {
-    this.#greeted = resolve;
-  });
 
   constructor(deps: HubDeps) {
     this.#deps = deps;
@@ -96,32 +84,23 @@ export class HubLink {
     return this.#hub !== null;
   }
 
-  start(): void {
-    this.#running = this.#run();
+  /** Whether the last attempt to publish this account has had no answer. */
+  isUnanswered(account: string): boolean {
+    return this.#hub === null || this.#missed.get(account) === 0;
   }
 
   /**
    * Resolves once the hub has received the system account, or the first connection attempt has
    * failed.
    */
-  greeted(): Promise<void> {
-    return this.#greeting;
+  start(): Promise<void> {
+    return new Promise((greeted) => void (this.#running = this.#run(greeted)));
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#wake();
+    this.#stopping.abort();
     await this.#hub?.connection.close().catch(() => undefined);
     await this.#running;
-  }
-
-  /**
-   * Publishes an account's token. False if no server took it in time; it is then sent again later.
-   */
-  async publish(account: string): Promise<Published> {
-    const hub = this.#hub;
-    // The next connection publishes all accounts anyway.
-    return hub === null ? false : this.#publishToken(hub, account);
   }
 
   /** Publishes a message that nobody has to answer. */
@@ -150,61 +129,45 @@ export class HubLink {
     return [...found.values()];
   }
 
-  async #run(): Promise<void> {
+  async #run(greeted: () => void): Promise<void> {
+    const { signal } = this.#stopping;
     let wait = RETRY_FIRST;
     let hasWarned = false;
-    while (!this.#stopped) {
+    while (!signal.aborted) {
       try {
         const connection = await this.#deps.connect();
         const hub = new HubRequests(connection);
         this.#hub = hub;
         this.#deps.log("debug", "The service is connected to the hub");
         [wait, hasWarned] = [RETRY_FIRST, false];
-        if (this.#stopped) await connection.close();
-        void this.#publishAll(hub);
+        if (signal.aborted) await connection.close();
+        void this.#publishAll(hub, greeted);
+        void this.#publishMissed(hub);
         await connection.closed();
-        if (!this.#stopped) this.#deps.log("warn", "The service has lost the hub; trying again");
+        if (!signal.aborted) this.#deps.log("warn", "The service has lost the hub; trying again");
       } catch (error) {
         const reason = messageOf(error);
         if (!hasWarned) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
         hasWarned = true;
         // The start does not wait for an unreachable hub.
-        this.#greeted();
+        greeted();
       }
       this.#hub = null;
-      if (this.#stopped) return;
-      await this.#sleep(wait);
+      await sleep(wait, null, { signal }).catch(() => undefined);
       wait = Math.min(wait * 2, MAX_RETRY);
     }
   }
 
-  async #sleep(time: Millis): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-      this.#retry = setTimeout(resolve, time);
-    });
-    if (this.#retry !== null) clearTimeout(this.#retry);
-  }
-
-  async #publishAll(hub: HubRequests): Promise<void> {
+  async #publishAll(hub: HubRequests, greeted: () => void): Promise<void> {
     this.#missed.clear();
-    const accounts = this.#deps.accounts()[Symbol.iterator]();
-    const first = accounts.next();
+    const [system, ...accounts] = this.#deps.accounts();
     // Servers may refuse other accounts until they know the system account.
-    if (first.done !== true) await this.#publishToken(hub, first.value);
-    this.#greeted();
-    let count = 1;
-    const worker = async (): Promise<void> => {
-      for (let next = accounts.next(); next.done !== true; next = accounts.next()) {
-        await this.#deps.pace.pause();
-        if (this.#hub !== hub) return;
-        if ((await this.#publishToken(hub, next.value)) === true) count++;
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENCY }, worker));
+    if (system !== undefined) await this.publish(system);
+    greeted();
+    const publish = (account: string): Promise<Published> => this.publish(account, true);
+    await this.#deps.pace.each(accounts, publish, () => this.#hub !== hub);
     if (this.#hub !== hub) return;
-    this.#deps.log("debug", `The servers were told of ${count} accounts`);
-    await this.#publishMissed(hub);
+    this.#deps.log("debug", `The servers were told of ${accounts.length + 1} accounts`);
   }
 
   async #publishMissed(hub: HubRequests): Promise<void> {
@@ -212,35 +175,56 @@ export class HubLink {
       for (const [account, pause] of this.#missed) {
         if (this.#hub !== hub) return;
         if (pause > 0) this.#missed.set(account, pause - 1);
-        else await this.#publishToken(hub, account);
+        else await this.publish(account, true);
       }
-      await new Promise((resolve) => setTimeout(resolve, MAX_RETRY).unref());
+      await sleep(MAX_RETRY, null, { ref: false });
     }
   }
 
+  /**
+   * Publishes an account's token. False if no server took it in time; it is then sent again later.
+   *
+   * The deliveries of one account run in order, so that a tenant's pushes cannot interrupt the steps
+   * that limit it. Those that wait become one, which sends the latest version. A change of state,
+   * such as a suspension, does not wait: it stops the running delivery.
+   */
+  publish(account: string, isRepeated = false): Promise<Published> {
+    const key = this.#keyOf(account);
+    const deliver = (): Promise<Published> => this.#deliver(account, key, isRepeated);
+    const queued = this.#queued.get(key) ?? this.#mutex.take(key, deliver);
+    this.#queued.set(key, queued);
+    return queued.then((result) => (key === this.#keyOf(account) ? result : this.publish(account)));
+  }
+
+  #keyOf(account: string): string {
+    const row = this.#deps.row(account);
+    return row === null ? account : `${account} ${shownState(row)}`;
+  }
+
   /** Never rejects, so that one account's fault cannot stop the others. */
-  async #publishToken(hub: HubRequests, account: string): Promise<Published> {
-    const version = this.#deps.version(account);
+  async #deliver(account: string, key: string, isRepeated: boolean): Promise<Published> {
+    this.#queued.delete(key);
+    const isCurrent = (): boolean => key === this.#keyOf(account);
+    const hub = this.#hub;
+    // The next connection publishes all accounts anyway.
+    if (hub === null) return false;
+    const delivery = new TokenDelivery(account, {
+      crypto: this.#deps.crypto,
+      hub,
+      isCurrent,
+      handOver: (jwt) => this.#deps.handOver(account, jwt, isCurrent),
+      refused: (why) =>
+        this.#logRefusal(account, `A server refuses the token of ${account}: ${why}`),
+    });
     let result: Published;
     try {
-      const what = await this.#deps.delivery(account);
-      if (what === null) return true;
-      const servers = this.#servers(hub, account, version);
-      result =
-        typeof what === "string"
-          ? resultOf(await servers.give(what))
-          : await new TokenDelivery(this.#deps.crypto, what, servers).run();
+      result = await delivery.run(await this.#deps.delivery(account), isRepeated);
     } catch (error) {
-      this.#logRefusal(account, `The token of ${account} cannot be sent: ${messageOf(error)}`);
-      result = {
-        reason: messageOf(error),
-        cause: "unreadable",
-        isLimited: false,
-        needsRetry: true,
-      };
+      const reason = messageOf(error);
+      this.#logRefusal(account, `The token of ${account} cannot be sent: ${reason}`);
+      result = { reason, cause: "unreadable", isLimited: false, needsRetry: true };
     }
-    if (version !== this.#deps.version(account)) return this.#publishToken(hub, account);
-    this.#record(account, result);
+    if (isCurrent()) this.#record(account, result);
     return result;
   }
 
@@ -258,68 +242,6 @@ export class HubLink {
   #logRefusal(account: string, text: string): void {
     if (this.#refusals.get(account) !== text) this.#deps.log("error", text);
     this.#refusals.set(account, text);
-  }
-
-  /** The requests for one version of an account. They send nothing once there is a newer one. */
-  #servers(hub: HubRequests, account: string, version: unknown): Servers {
-    const subject = `$SYS.REQ.ACCOUNT.${account}.CLAIMS`;
-    // Older servers keep the token that arrives last, and newer ones refuse an outdated one.
-    const isCurrent = (): boolean => version === this.#deps.version(account);
-    // For each refusal, whether another server takes the token.
-    const refused: Promise<boolean>[] = [];
-    const offer: Servers["offer"] = async (jwt, refusedLater) => {
-      if (!isCurrent()) return false;
-      const max = hub.connection.info?.max_payload ?? Infinity;
-      if (jwt.length > max) return `its ${jwt.length} bytes exceed their max_payload of ${max}`;
-      let settle: ((isTaken: boolean) => void) | undefined;
-      const isTaken = new Promise<boolean>((resolve) => {
-        settle = resolve;
-      });
-      const later = (answer: string | null): void => {
-        const verdict = verdictOf(answer);
-        // A cache skips an account that it has not loaded, without checking the token.
-        if (answer === null || (verdict === true && !answer.includes("skipped")))
-          settle?.(answer !== null);
-        if (typeof verdict !== "string") return;
-        this.#logRefusal(account, `A server refuses the token of ${account}: ${verdict}`);
-        refusedLater?.();
-      };
-      const first = verdictOf(await hub.ask(`${subject}.UPDATE`, jwt, ANSWER_WITHIN, later));
-      if (typeof first === "string") refused.push(isTaken);
-      return first;
-    };
-    const held: Servers["held"] = () => hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN);
-    const replace: Servers["replace"] = async (jwt) => {
-      if (await this.#deps.handOver(account, jwt, isCurrent)) return true;
-      // A store that lacks the account answers with an empty message. In a cluster, a member that is down may have it.
-      const isSingle = !hub.connection.info?.cluster;
-      return (isSingle && (await held()) === "") || offer(jwt);
-    };
-    return {
-      offer,
-      replace,
-      disagree: () => isAnyTrue(refused),
-      give: async (jwt) => (await this.#deps.handOver(account, jwt, isCurrent)) || offer(jwt),
-      held,
-      know: (other) => this.#deps.version(other) !== null && !this.#refusals.has(other),
-    };
-  }
-}
-
-async function isAnyTrue(results: readonly Promise<boolean>[]): Promise<boolean> {
-  for (const result of results) if (await result) return true;
-  return false;
-}
-
-function verdictOf(answer: string | null): Verdict {
-  if (answer === null) return false;
-  try {
-    const { error } = JSON.parse(answer) as { error?: { description?: string } };
-    return (
-      error === undefined || printable((error.description ?? "no reason").slice(0, MAX_REASON))
-    );
-  } catch {
-    return false;
   }
 }
 

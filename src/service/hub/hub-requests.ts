@@ -5,6 +5,8 @@
 import { createInbox, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import type { Millis } from "../../core/index.ts";
 
+export const ANSWER_WITHIN: Millis = 2000;
+
 export class HubRequests {
   readonly connection: NatsConnection;
   readonly #waiting = new Map<string, (answer: string | null) => void>();
@@ -19,32 +21,30 @@ export class HubRequests {
   }
 
   /**
-   * Resolves with the first answer, or with null if there is no responder or after the timeout.
-   * `later` receives the further answers until the timeout, and then null.
+   * Sends a request below `$SYS.REQ.ACCOUNT`. A cluster's size is unknown, so its answers end when
+   * `isEnough` says so, or at the timeout. `isEnough` also sees the further answers until then.
    */
   ask(
     subject: string,
     payload: string,
-    within: Millis,
-    later?: (answer: string | null) => void,
-  ): Promise<string | null> {
+    isEnough: (answers: readonly string[]) => boolean,
+  ): Promise<readonly string[]> {
     if (this.#inbox === "") this.#listen();
     return new Promise((resolve) => {
       const reply = `${this.#inbox}.${++this.#last}`;
+      let answers: readonly string[] = [];
       const done = (answer: string | null): void => {
-        resolve(answer);
-        if (answer !== null && later !== undefined) {
-          this.#waiting.set(reply, (next) => (next === null ? done(null) : later(next)));
-          return;
-        }
-        clearTimeout(timer);
-        this.#waiting.delete(reply);
-        later?.(null);
+        if (answer === null) {
+          clearTimeout(timer);
+          this.#waiting.delete(reply);
+        } else answers = [...answers, answer];
+        if (answer === null || isEnough(answers) || !this.connection.info?.cluster)
+          resolve(answers);
       };
-      const timer = setTimeout(done, within, null);
+      const timer = setTimeout(done, ANSWER_WITHIN, null);
       this.#waiting.set(reply, done);
       try {
-        this.connection.publish(subject, payload, { reply });
+        this.connection.publish(`$SYS.REQ.ACCOUNT.${subject}`, payload, { reply });
       } catch {
         done(null);
       }

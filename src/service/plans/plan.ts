@@ -59,6 +59,12 @@ export function closedLimits(limits: Limits): Limits {
   return known;
 }
 
+/** Replaces the storage that these limits grant. With 0, servers stop the streams and keep the files. */
+export function withStorage(limits: Limits, bytes: number): Limits {
+  const { disk_storage: disk, mem_storage: memory } = limits;
+  return { ...limits, disk_storage: disk ? bytes : 0, mem_storage: memory ? bytes : 0 };
+}
+
 /** `data` a month, in bytes; -1 without a limit. */
 export function monthlyData(plan: Plan): number {
   return Number(plan.limits["data"] ?? -1);

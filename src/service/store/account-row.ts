@@ -26,7 +26,7 @@ export interface AccountRow {
   readonly postedAt: number;
   /** `iat` of our first token with the claims that were posted last. */
   readonly takenAt: number;
-  /** `iat` of the token that is served. It never goes back. */
+  /** `iat` of the token that is served, or the date of the deletion. It never goes back. */
   readonly signedAt: number;
   /** A hash of the signing key and limits of the served token. A mismatch means: sign it again. */
   readonly mark: string;

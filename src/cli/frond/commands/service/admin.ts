@@ -6,7 +6,7 @@ import type { NewKey } from "../../../../service/setup/init.ts";
 import { counted } from "../../../../service/plans/plan.ts";
 import { isUnused } from "../../../../service/setup/unused-folder.ts";
 import { CliError, errorText } from "../../errors.ts";
-import { outLine, quote, renderTable, toJson } from "../../text/output.ts";
+import { outLine, quote, renderTable, toJson, warn } from "../../text/output.ts";
 import type { ServiceClient } from "../../client/account-service-client.ts";
 
 interface AdminAccount {
@@ -24,6 +24,8 @@ interface AdminAccount {
 }
 
 const ADMIN = "/api/v1/admin/accounts";
+const UNANSWERED =
+  "the change is stored, but no server has answered; the servers get it when they are back";
 
 /** A client for a running service's admin API. */
 class Admin {
@@ -139,11 +141,13 @@ async function restore(dir: string, from: string): Promise<void> {
   }
   const admin = await Admin.of(dir);
   let count = 0;
+  let isUnanswered = false;
   const faults: string[] = [];
   for await (const { row, token } of savedAccounts(from, crypto)) {
     try {
       if ("fault" in token) throw new CliError(token.fault);
-      await admin.ask("POST", `/${row.account}/restore`, { row, jwt: token.jwt });
+      const answer = await admin.ask("POST", `/${row.account}/restore`, { row, jwt: token.jwt });
+      isUnanswered ||= answer["published"] === false;
       count++;
     } catch (error) {
       faults.push(`${row.account}: ${errorText(error)}`);
@@ -152,6 +156,7 @@ async function restore(dir: string, from: string): Promise<void> {
     }
   }
   outLine(`restored ${counted(count, "account")}`);
+  if (isUnanswered) warn(UNANSWERED);
   failFor(faults, "restored");
 }
 
@@ -197,8 +202,9 @@ function addAccounts(service: Command): void {
       .action(async (dir: string, account: string, { reason }: { reason?: string }) => {
         const admin = await Admin.of(dir);
         const body = reason === undefined ? undefined : { reason };
-        await admin.ask("POST", `/${await admin.find(account)}/${verb}`, body);
+        const answer = await admin.ask("POST", `/${await admin.find(account)}/${verb}`, body);
         outLine(`${done} ${account}`);
+        if (answer["published"] === false) warn(UNANSWERED);
       });
     if (verb === "suspend") command.option("--reason <text>", "Shown to the account's owner");
   }

@@ -166,4 +166,4 @@ class ServiceProcess {
 
 const forever = (): Promise<never> => new Promise(() => undefined);
 
-const withoutSecrets = (url: string): string => url.replace(/:\/\/[^/]*@/, "://");
+const withoutSecrets = (url: string): string => url.replace(/:\/\/[^/]*@/g, "://");

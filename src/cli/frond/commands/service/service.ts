@@ -81,7 +81,10 @@ function addStart(service: Command): void {
     .command("start")
     .description("Run the account service and its hub")
     .argument("<dir>", "The folder that `frond service init` made")
-    .option("--hub <url>", "Use this existing NATS system as the hub; it must trust operator.jwt")
+    .option(
+      "--hub <url>",
+      "Use these servers (comma-separated) as the hub; they must trust operator.jwt",
+    )
     .action(async (dir: string, options: { hub?: string }) => {
       const { startService } = await import("./process.ts");
       await startService(dir, options.hub ?? null);
