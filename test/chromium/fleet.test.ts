@@ -47,7 +47,7 @@ test(
     for (const [link, text] of [
       ["Devices", "commands.all.stop"],
       ["b", "4f1c"],
-      ["shut", `${HOSTILE}xxx`],
+      ["shut", `${HOSTILE}${"x".repeat(40 - HOSTILE.length)}…`],
       ["Requests", "1 done, 1 failed, 1 waiting"],
     ] as const) {
       await page.getByRole("link", { name: link, exact: true }).click();
@@ -62,7 +62,10 @@ test(
         equal(await page.getByText("# a long file").isVisible(), true);
       }
       if (link === "shut") {
-        match(await page.getByText(text).innerText(), /x\nsecond line$/);
+        const answer = page.getByText("second line");
+        equal(await answer.isVisible(), false);
+        await page.getByText(text).click();
+        match(await answer.innerText(), /x\nsecond line$/);
         equal(await page.getByText("close", { exact: true }).count(), 3);
       }
       for (const width of [360, 1280]) {
@@ -76,5 +79,39 @@ test(
     match(metrics, /^frond_fleet_requests\{state="failed"\} 1$/m);
     match(metrics, /^frond_fleet_problem\{code="stray_commands",remedy=".+"\} 1$/m);
     match(metrics, /^frond_device_problem\{name="b",code="queue_full",remedy=".+"\} 1$/m);
+  },
+);
+
+test(
+  "during a rollout, devices that were never seen are neutral, come last and have their own count",
+  { skip: noChromium, timeout: HANG_TIMEOUT },
+  async (t) => {
+    const [browser, hub, [port]] = await Promise.all([
+      startChromium(t),
+      startHub(t, frondServer, 1, ["enabled"]),
+      reservePorts(1),
+    ]);
+    const o = await Office.open(t, hub);
+    await o.fleet.add(Array.from({ length: 47 }, (_, n) => `pump-${n + 1}`));
+    for (const name of ["pump-9", "pump-30", "pump-41"]) o.nc.subscribe(`fleet.deliver.${name}`);
+    await o.status("pump-47", {});
+    const args = ["--no-context", "-s", `nats://u0:p@${hub}`, "fleet"];
+    const serve = [...frondCli.command, ...args, "serve", "--port", `${port}`];
+    await new Running(t, serve, directory()).said(/metrics/);
+    const page = await browser.newPage();
+    await page.goto(`http://127.0.0.1:${port}/`);
+    await page.getByText("3 online, 1 offline, 46 never seen").waitFor();
+    const names = await page.locator("tbody tr a").allInnerTexts();
+    deepEqual(names.slice(0, 6), ["pump-47", "pump-9", "pump-30", "pump-41", "a", "b"]);
+    const counts = ["down", "up", "off"].map((level) => page.locator(`tr.${level}`).count());
+    deepEqual(await Promise.all(counts), [1, 3, names.length - 4]);
+    await page.waitForFunction('document.title.startsWith("(1 offline)")');
+    await checkAccessibility(page);
+
+    const get = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text();
+    match(await get("/ui/api/devices"), /"online":3,"offline":47,"unknown":0,/);
+    match(await get("/ui/api/devices?sort=name"), /"rows":\[\{"name":"a",/);
+    match(await get("/ui/api/device?name=a"), /"state":"offline",.*"level":"off",/);
+    equal((await get("/metrics")).match(/^frond_device_up\{.*\} 0$/gm)?.length, 47);
   },
 );

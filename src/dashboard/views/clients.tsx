@@ -31,7 +31,11 @@ const COLUMNS: readonly Column<ClientRow>[] = [
     sort: "type",
     cell: (row) => <Pair below={row.library}>{TYPE_NAMES[row.type] ?? row.type}</Pair>,
   },
-  { title: "Account", sort: "account", cell: (row) => <Pair below={row.user}>{row.account}</Pair> },
+  {
+    title: "Account",
+    sort: "accountName",
+    cell: (row) => <Pair below={row.user}>{row.accountName}</Pair>,
+  },
   { title: "Connected", look: "number", sort: "uptime", cell: (row) => duration(row.uptime) },
   { title: "RTT", look: "number", sort: "rtt", cell: (row) => roundTrip(row.rtt) },
   {

@@ -103,7 +103,7 @@ function Answer(question: Question): VNode {
         {data && (
           <>
             A message published here on <code>{question.subject}</code> in account{" "}
-            <b>{data.account}</b> crosses{" "}
+            <b>{data.accountName}</b> crosses{" "}
             <b>{data.crossing === 0 ? "no link" : plural(data.crossing, "link")}</b>.{" "}
             {data.notes.map(sentence).join(" ")}
           </>

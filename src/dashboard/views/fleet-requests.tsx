@@ -89,40 +89,43 @@ const OVERVIEW: readonly Column<RequestOverview>[] = [
   SENT,
 ];
 
-const content = (text: string | null | undefined, fullSize: number | undefined): VNode | string =>
-  !text ? (
-    NONE
-  ) : (
+/** A longer payload or answer is folded. */
+const [MAX_LENGTH, MAX_LINES] = [200, 4];
+const PREVIEW_LENGTH = 40;
+
+/** `title` replaces the preview of a folded text. */
+function content(
+  text: string | null | undefined,
+  fullSize: number | undefined,
+  title?: string,
+): VNode | string {
+  if (!text) return NONE;
+  const isLong = text.length > MAX_LENGTH || text.split("\n").length > MAX_LINES;
+  const whole = (
     <Pair below={fullSize === undefined ? "" : `Cut from ${size(fullSize)}`}>
-      <code class="lines" tabIndex={text.length > 200 ? 0 : undefined}>
+      <code class="lines" tabIndex={isLong ? 0 : undefined}>
         {text}
       </code>
     </Pair>
   );
-
-/** A longer payload is folded. */
-const [MAX_PAYLOAD_LENGTH, MAX_PAYLOAD_LINES] = [200, 4];
-const PREVIEW_LENGTH = 40;
+  if (!isLong) return whole;
+  return (
+    <details>
+      <summary>{title ?? <code>{text.slice(0, PREVIEW_LENGTH)}…</code>}</summary>
+      {whole}
+    </details>
+  );
+}
 
 function payloadOf({ payload, payload_truncated, subject = "" }: RequestPageRow): VNode | string {
   if (payload === undefined) return "No longer stored";
-  const whole = content(payload, payload_truncated);
-  if (payload.length <= MAX_PAYLOAD_LENGTH && payload.split("\n").length <= MAX_PAYLOAD_LINES)
-    return whole;
   // The page gets only the start of a large change, which is then no valid JSON.
   const serial =
     `.${subject}`.endsWith(`.${CONFIG_SUBJECT}`) && /"serial":(\d+)/.exec(payload)?.[1];
-  return (
-    <details>
-      <summary>
-        {serial ? (
-          `Configuration, serial ${serial}`
-        ) : (
-          <code>{payload.slice(0, PREVIEW_LENGTH)}…</code>
-        )}
-      </summary>
-      {whole}
-    </details>
+  return content(
+    payload,
+    payload_truncated,
+    serial ? `Configuration, serial ${serial}` : undefined,
   );
 }
 

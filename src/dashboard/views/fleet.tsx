@@ -18,7 +18,10 @@ import { Alerts, linkTo, Requests, Results } from "./fleet-requests.tsx";
 
 type FleetView = Paged<StreamDeviceRow> &
   StateCounts &
-  Pick<StreamFleet, "gaps" | "problems" | "retention">;
+  Pick<StreamFleet, "gaps" | "problems" | "retention"> & {
+    /** They are part of `offline`. */
+    readonly neverSeen: number;
+  };
 
 const HAS_READINGS = document.body.hasAttribute("data-readings");
 
@@ -118,16 +121,17 @@ function Devices(): VNode {
   const table = useTable();
   const live = usePolled<FleetView>("devices", table.query);
   const { data, failure } = live;
+  const offline = data === null ? 0 : data.offline - data.neverSeen;
   const counts = data && [
     `${count(data.online)} online`,
-    `${count(data.offline)} offline`,
+    `${count(offline)} offline`,
     data.unknown > 0 && `${count(data.unknown)} unknown`,
+    data.neverSeen > 0 && `${count(data.neverSeen)} never seen`,
     data.retention && retentionText(data.retention),
   ];
   const alerts =
     failure === null ? (data?.gaps ?? []) : [`the devices are unknown: ${failure.text}`];
-  const alarm =
-    failure === null ? (data?.offline ? `(${data.offline} offline) ` : "") : "(unknown) ";
+  const alarm = failure === null ? (offline > 0 ? `(${offline} offline) ` : "") : "(unknown) ";
   useEffect(() => {
     document.title = `${alarm}Fleet · Frond`;
     return () => void (document.title = "Fleet · Frond");

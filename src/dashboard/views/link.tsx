@@ -44,7 +44,8 @@ function Details({
   const facts = [
     ["Kind", KIND_NAMES[link.kind]],
     ["Address", link.address],
-    ["Account", link.account],
+    ["Account", link.accountName],
+    ["Account key", link.account === link.accountName ? "" : link.account],
     ["Spool", spool ? `${spoolCount(spool, "message")}, ${spoolBytes(spool)}` : ""],
     ...link.details,
   ];

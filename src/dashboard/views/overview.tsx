@@ -27,9 +27,9 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     title: "Link",
     look: "wide",
-    cell: ({ key, name, kind, address, account }) => (
+    cell: ({ key, name, kind, address, accountName }) => (
       <Pair
-        below={[KIND_NAMES[kind], address !== name && address, account !== "$G" && account]
+        below={[KIND_NAMES[kind], address !== name && address, accountName !== "$G" && accountName]
           .filter(Boolean)
           .join(" · ")}
       >

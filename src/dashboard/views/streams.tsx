@@ -44,9 +44,9 @@ const COLUMNS: readonly Column<StreamRow>[] = [
   {
     title: "Stream",
     look: "wide",
-    cell: ({ name, account, error }) => (
+    cell: ({ name, accountName, error }) => (
       <>
-        <Pair below={account}>
+        <Pair below={accountName}>
           <a
             href={
               name.startsWith("KV_")

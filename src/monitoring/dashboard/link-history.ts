@@ -3,6 +3,7 @@ import { gather, type Millis, sorted, type Task } from "../../core/index.ts";
 import { linkz } from "../endpoints/linkz.ts";
 import type { MonitorState } from "../state.ts";
 import { serverTraffic } from "../traffic.ts";
+import { accountName } from "./account-names.ts";
 import { type BackgroundSamples, COLUMNS, HISTORY } from "./background-samples.ts";
 import { type FullReport, linkSamples } from "./link-samples.ts";
 import { compareNames, severityOf } from "./paging.ts";
@@ -79,7 +80,12 @@ export class LinkHistory {
       tracks.set(sample.key, track);
       if (track.values !== null) charted++;
       if (totals !== null || track.name === "") track.name = sample.name;
-      const row = { ...sample, name: track.name, rates: track.meter.read(totals, now) };
+      const row = {
+        ...sample,
+        name: track.name,
+        accountName: accountName(state.engine, sample.account, sample.accountName),
+        rates: track.meter.read(totals, now),
+      };
       const point = { ...row.rates, rtt: row.rtt, spool: row.spool?.bytes };
       for (const [i, column] of COLUMNS.entries())
         if (track.values !== null) track.values[i * SLOTS + slot] = point[column] ?? NaN;

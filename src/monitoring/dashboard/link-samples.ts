@@ -72,6 +72,7 @@ export function plainSample(kind: LinkKind, name: string, account = ""): LinkSam
     name,
     address: "",
     account,
+    accountName: account,
     level: "up",
     status: "Up",
     error: "",
@@ -157,6 +158,7 @@ function lossDetails(spool: SpoolHealth | null, dropped: number): LinkSample["de
 function offlineSample(device: DeviceEntry, now: string): LinkSample {
   return {
     ...plainSample("leaf", device.name, device.account),
+    accountName: device.account_name ?? device.account,
     address: `${device.ip}:${device.port}`,
     level: "down",
     status: deviceStatus(device, now).text,

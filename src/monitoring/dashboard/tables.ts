@@ -14,6 +14,7 @@ import { explainOptions, explainSubject } from "../endpoints/explainz.ts";
 import type { StreamView } from "../jetstream-view.ts";
 import { MonitorError, type Query, queryBool, queryText, queryUint } from "../query.ts";
 import type { MonitorState } from "../state.ts";
+import { accountName } from "./account-names.ts";
 import { compareNames, matching, pageOf } from "./paging.ts";
 import type {
   AccountRow,
@@ -32,7 +33,16 @@ export function* clients(state: MonitorState, query: Query): Task<Views["clients
     link.kind === KIND_LEAF ? undefined : clientRow(snapshotLink(link), state.now),
   );
   const found = yield* matching(all, query, (one) =>
-    [one.cid, one.name, one.type, one.library, one.address, one.account, one.user].join(" "),
+    [
+      one.cid,
+      one.name,
+      one.type,
+      one.library,
+      one.address,
+      one.account,
+      one.accountName,
+      one.user,
+    ].join(" "),
   );
   const column = (queryText(query, "sort") || "cid") as keyof ClientRow;
   if (found[0] !== undefined && !Object.hasOwn(found[0], column))
@@ -54,6 +64,7 @@ function clientRow(one: ConnectionSnapshot, now: number): ClientRow {
     library: `${one.lang} ${one.version}`.trim(),
     address: one.port === 0 ? "in process" : `${one.ip}:${one.port}`,
     account: one.account,
+    accountName: one.nameTag,
     user: one.authorizedUser,
     uptime: now - one.start,
     rtt: one.rtt,
@@ -113,7 +124,10 @@ function fullest({ connections, leaves, memory, storage }: AccountRow): number {
   return Math.max(share(connections), share(leaves), share(memory), share(storage));
 }
 
-export function* streams({ jetstream }: MonitorState, query: Query): Task<Views["streams"]> {
+export function* streams(
+  { jetstream, engine }: MonitorState,
+  query: Query,
+): Task<Views["streams"]> {
   const all: { readonly account: string; readonly stream: StreamView }[] = [];
   for (const account of jetstream?.accountNames() ?? []) {
     yield* each(jetstream?.account(account)?.streams() ?? [], (stream) =>
@@ -121,15 +135,23 @@ export function* streams({ jetstream }: MonitorState, query: Query): Task<Views[
     );
     yield;
   }
-  const found = yield* matching(all, query, ({ account, stream }) => `${account} ${stream.name}`);
+  const found = yield* matching(
+    all,
+    query,
+    ({ account, stream }) => `${account} ${accountName(engine, account)} ${stream.name}`,
+  );
   const inOrder = yield* sorted(found, (a, b) => compareNames(a.stream.name, b.stream.name));
   const page = pageOf(inOrder, query);
   const rows: StreamRow[] = [];
-  for (const { account, stream } of page.rows) rows.push(yield* streamRow(account, stream));
+  for (const { account, stream } of page.rows)
+    rows.push({
+      ...(yield* streamRow(account, stream)),
+      accountName: accountName(engine, account),
+    });
   return { ...page, rows, isEnabled: jetstream !== null };
 }
 
-function* streamRow(account: string, stream: StreamView): Task<StreamRow> {
+function* streamRow(account: string, stream: StreamView): Task<Omit<StreamRow, "accountName">> {
   const consumers = yield* gather(stream.consumers(), (consumer) => {
     if (consumer.isHidden) return undefined;
     const info = consumer.info();
@@ -182,5 +204,11 @@ export function* explanation(
   ];
   const page = pageOf(yield* matching(all, query, (one) => one.name), query);
   const crossing = all.filter((one) => one.out.crosses).length;
-  return { ...page, account: name, crossing, notes: found.notes };
+  return {
+    ...page,
+    account: name,
+    accountName: accountName(state.engine, name),
+    crossing,
+    notes: found.notes,
+  };
 }

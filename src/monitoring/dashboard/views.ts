@@ -46,6 +46,8 @@ export interface LinkRow {
   readonly name: string;
   readonly address: string;
   readonly account: string;
+  /** The name in the account's JWT, or else `account`. */
+  readonly accountName: string;
   readonly level: Level;
   readonly status: string;
   /** The full text of the last error, or "". */
@@ -158,6 +160,7 @@ export interface ClientRow extends Flow {
   readonly library: string;
   readonly address: string;
   readonly account: string;
+  readonly accountName: string;
   readonly user: string;
   readonly uptime: number;
   readonly rtt: number;
@@ -193,6 +196,7 @@ export interface AccountRow {
 
 export interface StreamRow {
   readonly account: string;
+  readonly accountName: string;
   readonly name: string;
   readonly messages: number;
   readonly bytes: number;
@@ -241,6 +245,7 @@ export interface CrossingRow {
 
 type ExplainView = Paged<CrossingRow> & {
   readonly account: string;
+  readonly accountName: string;
   readonly crossing: number;
   readonly notes: readonly string[];
 };

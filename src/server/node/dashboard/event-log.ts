@@ -27,35 +27,35 @@ export class EventLog {
     if (rows.length > MAX_EVENTS_PER_TOPIC) rows.shift();
   }
 
-  addEvent(event: ServerEvent): void {
+  /** `account` is the name of the connection's account, or "" if it has not logged in. */
+  addEvent(event: ServerEvent, account: string): void {
     if (event.type === "link.up" && event.connection.purpose === "check") return;
-    this.add(event.at, ...describe(event));
+    this.add(
+      event.at,
+      ...describe(event, "connection" in event ? nameOf(event.connection, account) : ""),
+    );
   }
 }
 
-function describe(event: ServerEvent): [Topic, Level, string] {
+function describe(event: ServerEvent, who: string): [Topic, Level, string] {
   switch (event.type) {
     case "client.connected":
-      return ["client", "up", `${who(event)} connected`];
+      return ["client", "up", `${who} connected`];
     case "client.closed":
-      return ["client", "off", `${who(event)} disconnected: ${event.reason}`];
+      return ["client", "off", `${who} disconnected: ${event.reason}`];
     case "link.up":
-      return ["link", "up", `${who(event)} came up`];
+      return ["link", "up", `${who} came up`];
     case "link.down":
       // After a push, every device checks its login. That must not evict the events of real links.
       if (event.connection.purpose === "check")
-        return ["client", "off", `${who(event)} ended: ${event.reason}`];
-      return ["link", "down", `${who(event)} went down: ${event.reason}`];
+        return ["client", "off", `${who} ended: ${event.reason}`];
+      return ["link", "down", `${who} went down: ${event.reason}`];
     case "denied": {
       const verb = { publish: "publish to", deliver: "receive", subscribe: "subscribe to" };
-      return [
-        "client",
-        "warning",
-        `${who(event)} may not ${verb[event.operation]} ${event.subject}`,
-      ];
+      return ["client", "warning", `${who} may not ${verb[event.operation]} ${event.subject}`];
     }
     case "slow":
-      return ["server", "warning", `${who(event)} is a slow consumer`];
+      return ["server", "warning", `${who} is a slow consumer`];
     case "spool.full":
       return ["link", "warning", `The spool for ${event.spool.peer} is full`];
     case "spool.discarding":
@@ -73,9 +73,9 @@ function describe(event: ServerEvent): [Topic, Level, string] {
   }
 }
 
-function who({ connection }: { readonly connection: EventConnection }): string {
-  const { kind, name, id, address, account, purpose } = connection;
-  if (purpose === "check") return `A login check from ${address} (account ${account})`;
+function nameOf({ kind, name, id, address, purpose }: EventConnection, account: string): string {
+  const login = account === "" ? "not logged in" : `account ${account}`;
+  if (purpose === "check") return `A login check from ${address} (${login})`;
   const label = kind === "leaf" ? `The link to ${name || address}` : `Client ${name || id}`;
-  return `${label} (account ${account})`;
+  return `${label} (${login})`;
 }

@@ -1,5 +1,6 @@
 /** Everything that the dashboard collects over time, and the views that are made from it. */
 import { gather, sorted, type Task, atOnce } from "../../../core/index.ts";
+import { accountName } from "../../../monitoring/dashboard/account-names.ts";
 import { devices } from "../../../monitoring/dashboard/devices.ts";
 import type { FleetServer } from "../../../monitoring/dashboard/fleet.ts";
 import {
@@ -80,12 +81,18 @@ export class Recording {
   }
 
   async #readEvents(): Promise<void> {
-    for await (const event of this.#source) this.events.addEvent(event);
+    const { engine } = this.#host;
+    for await (const event of this.#source)
+      this.events.addEvent(
+        event,
+        "connection" in event ? accountName(engine, event.connection.account) : "",
+      );
   }
 
   /** Lists the connections that closed shortly before the recording began. */
   *#recallClosed({ closed, now }: MonitorState): Task {
-    yield* gather(closed.entries, ({ kind, cid, name, account, ip, stop, reason, isCheck }) => {
+    yield* gather(closed.entries, (entry) => {
+      const { kind, cid, name, account, nameTag, ip, stop, reason, isCheck } = entry;
       if (stop === null || now - stop > HISTORY) return;
       const purpose = isCheck === true && { purpose: "check" as const };
       const connection = { id: cid, name, account, address: ip, user: "", ...purpose };
@@ -94,6 +101,7 @@ export class Recording {
         kind === "Leafnode"
           ? { type: "link.down", connection: { ...connection, kind: "leaf" }, ...facts }
           : { type: "client.closed", connection: { ...connection, kind: "client" }, ...facts },
+        nameTag,
       );
     });
   }
@@ -168,7 +176,7 @@ export class Recording {
 
   *#links(query: Query): Task<Views["links"]> {
     const found = yield* matching(this.#history.rows, query, (row) =>
-      [row.name, row.kind, row.address, row.account, row.status].join(" "),
+      [row.name, row.kind, row.address, row.account, row.accountName, row.status].join(" "),
     );
     const page = pageOf(found, query);
     const rows: Views["links"]["rows"][number][] = [];

@@ -52,12 +52,17 @@ async function checkedFleet({ fleet, sensors }: Readings): Promise<StreamFleet> 
     : { ...all, devices: withSensors(all.devices, found) };
 }
 
+/** A device that waits for its installation. If something could not be read, that may have been its status. */
+const isNeverSeen = ({ state, last_seen }: StreamDevice, { gaps }: StreamFleet): boolean =>
+  state === "offline" && last_seen === undefined && gaps.length === 0;
+
 function rowOf(device: StreamDevice, fleet: StreamFleet): StreamDeviceRow {
   const { level, text } = streamDeviceStatus(device, fleet);
+  const neverSeenLevel = device.problems.length > 0 ? "warning" : "off";
   const left = expiryOf(device) - fleet.now;
   return {
     ...device,
-    level,
+    level: isNeverSeen(device, fleet) ? neverSeenLevel : level,
     status: text,
     silence: silenceOf(device, fleet.now),
     statusAge: statusAgeOf(device, fleet.now),
@@ -84,12 +89,15 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
     words.filter((word) => !/^o(n|ff)line$/.test(word)),
     { online, offline, sort, reverse },
   );
+  const rankOf = (device: StreamDevice): number => Number(isNeverSeen(device, fleet));
+  if (sort === "state") found.sort((a, b) => (rankOf(a) - rankOf(b)) * (reverse ? -1 : 1));
   const page = pageOf(found, query);
   const rows = page.rows.map((device) => rowOf(device, fleet));
   return {
     ...page,
     rows,
     ...countStates(fleet.devices),
+    neverSeen: fleet.devices.filter((device) => isNeverSeen(device, fleet)).length,
     gaps: fleet.gaps,
     problems: fleet.problems,
     retention: fleet.retention,
