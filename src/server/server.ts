@@ -394,8 +394,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.roster.upgraded(link, headers.origin);
   }
 
-  reached(limit: LimitName, times = 1): void {
-    this.drive(() => this.engine.limits.report(limit, "$G", times));
+  reached(limit: LimitName, times = 1, option?: string): void {
+    this.drive(() => this.engine.limits.report(limit, "$G", times, option));
   }
 
   throttle(link: Link): void {

@@ -58,7 +58,7 @@ export interface AcceptHost {
   /** A handshake failed; `link` is null if none was opened yet. */
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void;
   /** Reports that connections hit a limit before they had an account. */
-  reached(limit: LimitName, times?: number): void;
+  reached(limit: LimitName, times?: number, option?: string): void;
   /** Sets a link's address to the one in its PROXY header. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;
@@ -183,7 +183,8 @@ async function acceptSlowly(
     }
     if (isOpen(link)) wire.resume();
   } catch (error) {
-    reportHandshakeLimit(host, error);
+    // Only the websocket block has the option `handshake_timeout`.
+    reportHandshakeLimit(host, error, "tls.timeout");
     host.tlsFailed(rules.kind, link, addressOf(wire), error);
     wire.destroy();
   }
@@ -251,8 +252,9 @@ function open(
 /**
  * Reports the limit behind a failed handshake, if there is one. Reports are aggregated in the log.
  */
-export function reportHandshakeLimit(host: AcceptHost, error: unknown): void {
-  if (error instanceof TlsHandshakeError && error.timedOut) host.reached("handshake_timeout");
+export function reportHandshakeLimit(host: AcceptHost, error: unknown, option?: string): void {
+  if (error instanceof TlsHandshakeError && error.timedOut)
+    host.reached("handshake_timeout", 1, option);
   if (error instanceof WebSocketHandshakeError && error.limit !== null) host.reached(error.limit);
 }
 

@@ -28,10 +28,11 @@ test("a client may take longer than the 2 s of a NATS client", async (t) => {
   equal(answer[3], 0);
 });
 
-test("a configured timeout applies", async (t) => {
+test("a configured timeout applies, and the log names its option", async (t) => {
   const { server, log } = await start(t, mqtt(20));
   const peer = dialPlain(t, portOf(server.mqttUrl));
-  match(await logged(log, /reached/), /handshake/);
+  match(await logged(log, /reached/), /reached tls\.timeout: /);
+  equal([...server.inner.engine.limits.reached][0]?.bound, "handshake_timeout");
   await peer.end();
 });
 

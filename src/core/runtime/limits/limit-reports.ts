@@ -42,13 +42,13 @@ export class LimitReports {
     return this.#reached.values();
   }
 
-  /** Records that a limit took effect. */
-  report(limit: LimitName, account: string, times = 1): void {
+  /** Records that a limit took effect. The log names `option`, if the limit has several. */
+  report(limit: LimitName, account: string, times = 1, option: string = limit): void {
     const engine = this.#engine;
     const entry = this.#count(limit, account, times);
     if (engine.now - entry.loggedAt < LOG_INTERVAL) return;
     entry.loggedAt = engine.now;
-    const text = `Account ${quoteText(account)} reached ${limit}: ${LIMIT_NOTICES[limit]}`;
+    const text = `Account ${quoteText(account)} reached ${option}: ${LIMIT_NOTICES[limit]}`;
     engine.log("notice", null, text);
   }
 
