@@ -77,9 +77,8 @@ export class Log {
     const isIncomplete = tail !== "complete";
     if (files.includes(REWRITE_FILE)) disk.remove(state.pathOf(REWRITE_FILE), ignore);
     this.#batchAfter = state.lastSeq;
-    this.#queue = new WriteQueue(options, () =>
-      this.#mark.sync(this.#queue.writtenSeq, this.#isHeld),
-    );
+    this.#queue = new WriteQueue(options, () => this.#syncMark());
+    this.#mark.isDeferred = files.length === 0 && keeper !== undefined;
     // The last sequence may be known only from the mark or a torn frame until it is written again.
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
     const unsynced = this.index.segments.filter((segment) => keeper?.isSynced(segment) !== true);
@@ -338,6 +337,14 @@ export class Log {
       else done();
     };
     this.#queue.stop(() => this.#compactor().stop(afterMark));
+  }
+
+  #syncMark(): void {
+    if (!this.#mark.isDeferred) return this.#mark.sync(this.#queue.writtenSeq, this.#isHeld);
+    this.#queue.whenSynced(() => {
+      this.#mark.isDeferred = false;
+      if (!this.#isClosed) this.#syncMark();
+    });
   }
 
   #reader(): LogReader {

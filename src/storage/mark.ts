@@ -51,6 +51,8 @@ export class Mark {
   extent: Extent = [0, 0, 0];
   backup = NO_BACKUP;
   isWriting = false;
+  /** A new stream gets no mark before its first sync has ended, so that a mark proves its creation. */
+  isDeferred = false;
   readonly isUnreadable: boolean = false;
   /** The file was empty at the start, which says that the log may lack some of its removals. */
   readonly isCleared: boolean = false;
@@ -96,7 +98,7 @@ export class Mark {
    */
   update(seq: number, isExact: boolean, done = ignore, usualLag = 0): void {
     const { disk, notes, options, codec } = this.#state;
-    if (disk.isVolatile || this.isWriting) return done();
+    if (disk.isVolatile || this.isWriting || this.isDeferred) return done();
     const vital = options.vitalNotes ?? [];
     const isCurrent =
       this.backup !== NO_BACKUP &&

@@ -18,6 +18,8 @@ export interface FolderContext {
   readonly busy: () => () => void;
 }
 
+const READ_BYTES = 64 * 1024;
+
 const ignore = (): void => {};
 
 export const isDraft = (disk: Disk, folder: string): boolean =>
@@ -34,6 +36,23 @@ export function listFolder(disk: Disk, folder: string): string[] {
   const names = disk.list(folder);
   if (names.length === 0) checkIsFolder(disk, folder);
   return names;
+}
+
+/** Whether all files at and below a path hold only zeros. False if anything there cannot be read. */
+export function holdsOnlyZeros(disk: Disk, path: string): boolean {
+  try {
+    const size = disk.size(path);
+    if (size < 0)
+      return listFolder(disk, path).every((name) => holdsOnlyZeros(disk, `${path}/${name}`));
+    const bytes = new Uint8Array(Math.min(size, READ_BYTES));
+    for (let at = 0; at < size; at += bytes.length) {
+      const isComplete = disk.read(path, at, bytes) === Math.min(bytes.length, size - at);
+      if (!isComplete || bytes.some((byte) => byte !== 0)) return false;
+    }
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Deletes a folder atomically: it is renamed at once and removed in the background. */

@@ -8,7 +8,7 @@ import {
   startOrFail,
 } from "../../storage/index.ts";
 import type { Disk } from "../../storage/index.ts";
-import { discardFolder, type FolderContext, listFolder } from "./folders.ts";
+import { discardFolder, type FolderContext, holdsOnlyZeros, listFolder } from "./folders.ts";
 import type { Recovered } from "./message-store.ts";
 import type { StoredAsset } from "./stored-asset.ts";
 import { TRASH_PREFIX } from "./witnesses.ts";
@@ -44,8 +44,8 @@ export function recoverAssets<Store extends StoredAsset>(
 }
 
 /**
- * Null if the store was unfinished, and is deleted now. After an exception it opens the store once more,
- * without its index. If that fails too, the store is offline and its files stay.
+ * Null if the store was unfinished or holds only zeros, and is deleted now. After an exception it opens
+ * the store once more, without its index. If that fails too, the store is offline and its files stay.
  */
 export function recoverAsset<Store extends StoredAsset>(
   shelf: Shelf<Store>,
@@ -66,6 +66,12 @@ export function recoverAsset<Store extends StoredAsset>(
       return null;
     }
     if (folderName(store.name) === entry) return { name: store.name, store, destroy };
+    if (holdsOnlyZeros(disk, folder)) {
+      const text = `The files in ${disk.describe(folder)} hold only zeros, and are deleted`;
+      context.host.log("error", `  ${text}. '${name}' is lost, and can be created again`);
+      destroy();
+      return null;
+    }
     throw new Error(
       `the metadata in ${disk.describe(folder)} is damaged or belongs to another name`,
     );

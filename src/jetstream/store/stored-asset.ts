@@ -65,14 +65,14 @@ export abstract class StoredAsset implements Durable {
   get isUnfinished(): boolean {
     const { disk, folder } = this.place;
     if (isDraft(disk, folder)) return true;
-    if (this.log.lastSeq > 0 || this.meta !== "") return false;
+    if (this.log.lastSeq > 0 || this.name !== "") return false;
     checkIsFolder(disk, folder);
     return !this.hasBeenSynced();
   }
 
-  /** Whether files without any readable content show that the creation had finished. */
+  /** Whether the files of a store without records or a name show that its creation had finished. */
   protected hasBeenSynced(): boolean {
-    return false;
+    return this.meta !== "";
   }
 
   initialize(name: string, meta: string): void {

@@ -350,12 +350,81 @@ for (const how of ["is running", "was killed", "was killed, and could not be rem
     equal(h.state().last_seq, 0);
   });
 
-for (const byte of [0, 0xa5])
-  test(`a stream whose files hold only the byte ${byte} is offline at each start, and not unfinished`, () => {
-    const h = filled();
-    h.clock.wait((done) => h.js.stop(done));
-    for (const [path, bytes] of filesOf(h))
-      h.disk.write(path, 0, bytes?.fill(byte) as Uint8Array, ignore);
+/** A stopped server, in whose stream `S` each file but the spared ones is full of one byte. */
+function overwritten(byte: number, spared = /^$/): Harness {
+  const h = filled();
+  h.clock.wait((done) => h.js.stop(done));
+  for (const [path, bytes] of filesOf(h))
+    if (!spared.test(path)) h.disk.write(path, 0, bytes?.fill(byte) as Uint8Array, ignore);
+  return h;
+}
+
+test("a stream whose files hold only zeros is reported, and can be created again", () => {
+  const h = overwritten(0);
+  h.restart({ kill: true });
+  equal(h.clock.lines.filter((line) => /^error.*only zeros/.test(line)).length, 1);
+  equal(h.api("STREAM.NAMES", { subject: "plain" }).total, 0);
+  h.addStream();
+  equal(h.publish("s.a").seq, 1);
+  h.restart();
+  deepEqual([h.state().messages, h.state("Z").messages], [1, 1]);
+});
+
+test("a stream whose other files hold only zeros keeps the messages of one segment", () => {
+  const h = overwritten(0, /S-\w+\/0+2-/);
+  h.restart({ kill: true });
+  ok(h.state().messages > 0);
+});
+
+test("a power cut during a create never leaves the stream offline", () => {
+  const h = new Harness();
+  const outcomes = new Set<unknown>();
+  Object.assign(h.disk, { writeDelay: 5, syncDelay: 30 });
+  for (let cut = 0; cut < 400; cut++) {
+    // Each start repeats the random numbers.
+    for (let skipped = 0; skipped < 7 * cut; skipped++) h.clock.random();
+    h.send("$JS.API.STREAM.CREATE.S", JSON.stringify({ name: "S" }), "", "reply");
+    h.advance(h.clock.random() * 80);
+    h.disk.powerOff();
+    h.restart({ kill: true });
+    outcomes.add(h.api("STREAM.INFO.S").error?.description ?? "created");
+    h.send("$JS.API.STREAM.DELETE.S", "", "", "reply");
+    h.advance(200);
+  }
+  deepEqual(outcomes, new Set(["created", "stream not found"]));
+});
+
+const NOT_ONLY_ZEROS: Record<string, (t: TestContext) => Harness> = {
+  "hold only the byte 165": () => overwritten(0xa5),
+  "hold only zeros, except for those of a consumer": () => overwritten(0, /consumers/),
+  "hold only zeros, except for one that cannot be opened": (t) => {
+    const h = overwritten(0);
+    const real = h.disk.read.bind(h.disk);
+    t.mock.method(h.disk, "read", (path: string, at: number, into: Uint8Array) => {
+      if (path.startsWith(`${FOLDER}/consumers/`)) throw new StorageError("io", "damaged");
+      return real(path, at, into);
+    });
+    return h;
+  },
+  "hold only zeros, except for an unreadable sector": () => {
+    const h = overwritten(0);
+    h.disk.breakSector(h.disk.paths().find((path) => /S-\w+\/0+2-/.test(path)) ?? "", 0);
+    return h;
+  },
+  "hold only zeros, except for messages": () => {
+    const second = /S-\w+\/0+2-/;
+    const h = overwritten(0, second);
+    const [path = ""] = h.disk.paths().filter((one) => second.test(one));
+    // The segment's copy of the configuration precedes its messages.
+    const start = Buffer.from(readFile(h.disk, path) ?? []).indexOf("xxxx");
+    h.disk.write(path, 0, new Uint8Array(start), ignore);
+    return h;
+  },
+};
+
+for (const [state, prepare] of Object.entries(NOT_ONLY_ZEROS))
+  test(`a stream whose files ${state} is offline at each start`, (t) => {
+    const h = prepare(t);
     for (let start = 0; start < 2; start++) {
       h.restart({ kill: true });
       h.advance(5000);
