@@ -139,5 +139,9 @@ function differs(sent: Status, status: Status): boolean {
     const hadAge = sent[part]?.oldest_age ?? 0;
     return age >= BACKLOG_AGE ? had === 0 : hadAge >= BACKLOG_AGE || (had > 0 && msgs === 0);
   };
-  return facts(sent) !== facts(status) || hasMoved("backlog") || hasMoved("commands");
+  // The office can judge a request that the list has left out only by a complete list.
+  const isListComplete = Boolean(sent.store?.more_open) && !status.store?.more_open;
+  return (
+    facts(sent) !== facts(status) || isListComplete || hasMoved("backlog") || hasMoved("commands")
+  );
 }

@@ -59,6 +59,7 @@ const GONE = { isStored: false, now: at(100) };
 const UNACKNOWLEDGED = { ...after(1, 5), delivered: TAKEN.consumer.delivered, num_ack_pending: 1 };
 const OLD_HUB = { config: { ...config, allow_msg_ttl: false }, now: at(100) };
 const LATER = { seq: 12, consumer_seq: 3 };
+const LONG_LIST = { ...LATER, open: [5], more_open: 1 };
 
 const STATES: Record<string, Record<string, Partial<Facts>>> = {
   waiting: {
@@ -83,9 +84,21 @@ const STATES: Record<string, Record<string, Partial<Facts>>> = {
       report: report(20, { store: { seq: 10, open: [5], more_open: 1 } }),
     },
     "it has expired at the hub after its acknowledgement": { ...TAKEN, ...GONE },
-    "it was deleted while its delivery was being replicated": {
+    "the status has no room for it, and it has expired at the hub after its acknowledgement": {
+      ...TAKEN,
+      ...GONE,
+      report: report(20, { store: LONG_LIST }),
+    },
+    "the status has no room for it, and prune has deleted it": {
+      ...TAKEN,
       isStored: false,
-      consumer: { ...after(1, 5), num_ack_pending: 1 },
+      request: { ...request, event: "taken" },
+      report: report(20, { store: LONG_LIST }),
+    },
+    "it was deleted, and the status lists it": {
+      ...TAKEN,
+      isStored: false,
+      report: report(20, { store: { ...LONG_LIST, open: [5, 10] } }),
     },
   },
   expired: {
@@ -157,6 +170,39 @@ for (const [state, cases] of Object.entries(STATES))
   for (const [condition, facts] of Object.entries(cases))
     test(`a request is ${state} if ${condition}`, () =>
       equal(judge({ ...SENT, ...facts }).state, state));
+
+const UNPROVEN: Record<string, Partial<Facts>> = {
+  "has expired, and may be beyond the status's list": {
+    ...GONE,
+    consumer: after(3, 12, 80),
+    report: report(90, { store: LONG_LIST }),
+  },
+  "was deleted, and may be beyond the status's list": {
+    isStored: false,
+    consumer: after(3, 12, 20),
+    report: report(20, { store: LONG_LIST }),
+  },
+  "was deleted while a delivery was being replicated": {
+    isStored: false,
+    consumer: { ...after(1, 5), num_ack_pending: 1 },
+  },
+  "was deleted, and a later command was repeated until its acknowledgement": {
+    isStored: false,
+    consumer: after(40, 12, 20),
+    others: [12],
+  },
+  "was deleted, and a later command is being repeated": {
+    isStored: false,
+    consumer: { ...UNACKNOWLEDGED, delivered: { consumer_seq: 40, stream_seq: 12 } },
+    others: [12],
+  },
+};
+
+for (const [condition, facts] of Object.entries(UNPROVEN))
+  test(`a request is not queued, and its wait goes on, if it ${condition}`, () => {
+    const { state, isPassing } = judge({ ...SENT, ...facts });
+    deepEqual([state, isPassing], ["unknown", true]);
+  });
 
 test("a request is unknown if its device is ahead of a restored hub, even after a recorded expiry", () => {
   const facts = { ...SENT, ...GONE, report: report(90, { store: { ...LATER, seq_time: at(20) } }) };

@@ -77,6 +77,10 @@ const UNOPENED = unknown(
   "the device cannot open its queue, which may still hold it. It can run after the repair",
   true,
 );
+const UNLISTED = unknown(
+  "it is no longer at the hub, and the device has not reported whether it has it",
+  true,
+);
 const REWOUND = unknown(
   "the hub has lost deliveries, as after a restore from a backup, so it may have run",
 );
@@ -94,7 +98,7 @@ export function removalOf({ time, ttl }: Note, config: Facts["config"]): number 
 
 export function judge(facts: Facts): Verdict {
   const { request, consumer, isStored, config, now } = facts;
-  if (isRewound(facts) && !isHeld(facts) && (!isStored || request.event === "expired"))
+  if (isRewound(facts) && !mayBeHeld(facts) && (!isStored || request.event === "expired"))
     return REWOUND;
   if (request.event === "cancelled" && !isStored) return CANCELLED;
   if (request.event === "expired") return EXPIRED;
@@ -109,11 +113,11 @@ export function judge(facts: Facts): Verdict {
     if (isStored) return overdue > DEVICE_CLOCK_ERROR ? EXPIRED : WAITING;
     return overdue > -skewOf(consumer) ? EXPIRED : CANCELLED;
   }
-  if (isStored && !isTaken(facts) && !isHeld(facts))
+  if (isStored && !isTaken(facts) && !mayBeHeld(facts))
     return overdue > DEVICE_CLOCK_ERROR
       ? unknown("it has expired, and the device has not acknowledged its delivery")
       : WAITING;
-  if (request.withdrawn === true && !isStored && !isHeld(facts)) return WITHDRAWN;
+  if (request.withdrawn === true && !isStored && !mayBeHeld(facts)) return WITHDRAWN;
   return judgeSent(facts, consumer);
 }
 
@@ -130,7 +134,7 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     return unknown("the device cannot report, because the hub does not store its results", true);
   const hint = needsAnswer !== false && isUnanswerable(facts) && { hint: UNANSWERABLE };
   const queued: Verdict = { state: "queued", error: null, needsAnswer, ...hint };
-  if (isHeld(facts)) return queued;
+  if (isListed(facts)) return queued;
   const removal = removalOf(request, config);
   const lastAck = Date.parse(consumer.ack_floor.last_active ?? "");
   const hasArrived =
@@ -138,10 +142,15 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     (lastAck > request.time - skewOf(consumer) &&
       lastAck < removal - skewOf(consumer) &&
       isLastAcked(consumer));
+  // An acknowledgement before the expiry says nothing about a request that was deleted earlier.
+  const isDeleted = !facts.isStored && !isTaken(facts) && now < removal - skewOf(consumer);
+  const isQueued = facts.isStored || (hasArrived && !isDeleted);
+  if (mayBeHeld(facts)) return isQueued ? queued : UNLISTED;
   if (report === undefined || !covers(report, facts, consumer)) {
     if (!isTaken(facts) && !isSameConsumer(facts, consumer))
       return unknown("the device's consumer has been replaced since");
-    if (hasArrived || now < removal) return queued;
+    if (isQueued) return queued;
+    if (isDeleted) return UNLISTED;
     return unknown(
       "the hub may have sent it before it expired, and the device has not reported since",
       consumer.push_bound === true,
@@ -194,8 +203,11 @@ const isReplicating = ({ delivered, ack_floor, num_ack_pending }: ConsumerInfo):
 export const isTaken = ({ request, isStored, consumer }: Facts): boolean =>
   request.event === "taken" || (isStored && request.seq <= (consumer ? takenUpTo(consumer) : 0));
 
+const isListed = (facts: Facts): boolean =>
+  mayBeHeld(facts) && facts.report?.status?.store?.open?.includes(facts.request.seq) === true;
+
 /** Whether the status lists the request as open, or may have left it out of a long list. */
-function isHeld({ request: { seq, time }, report, consumer }: Facts): boolean {
+function mayBeHeld({ request: { seq, time }, report, consumer }: Facts): boolean {
   const { open = [], more_open = 0, seq: last = 0, seq_time = time } = report?.status?.store ?? {};
   // A restored stream uses its later sequences again.
   if (consumer && consumer.delivered.stream_seq < seq && seq_time < time - skewOf(consumer))
@@ -234,7 +246,12 @@ function isSameConsumer({ request, isStored, report }: Facts, consumer: Consumer
 /** Whether it is certain that the hub has never sent the request. */
 export function isUnsent(facts: Facts): boolean {
   const { request, consumer, report, isStored, others } = facts;
-  if (!consumer || request.event === "taken" || isHeld(facts) || !isSameConsumer(facts, consumer))
+  if (
+    !consumer ||
+    request.event === "taken" ||
+    mayBeHeld(facts) ||
+    !isSameConsumer(facts, consumer)
+  )
     return false;
   const { delivered } = consumer;
   if (isReplicating(consumer) || isRewound(facts)) return false;
