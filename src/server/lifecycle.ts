@@ -23,6 +23,7 @@ import type { Authentication } from "./login/authentication.ts";
 import type { MqttSlot } from "./mqtt/slot.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import type { DashboardSlot } from "./node/dashboard/slot.ts";
+import type { FolderRetries } from "./node/files/folder-retries.ts";
 import type { RunRecord } from "./node/files/run-record.ts";
 import type { MovesHost } from "./node/spool/folder-moves.ts";
 import type { RosterSlot } from "./roster/slot.ts";
@@ -52,6 +53,7 @@ interface LifecycleHost extends MovesHost {
   readonly mqtt: MqttSlot;
   readonly roster: RosterSlot;
   readonly fleet: FleetSlot;
+  readonly folderRetries: FolderRetries;
   readonly runs: RunRecord;
   readonly isStopping: boolean;
   log(level: LogLevel, label: string, text: string): void;
@@ -99,9 +101,11 @@ export class Lifecycle {
       await server.roster.serveRequests();
       await server.jetstream.start();
       await server.fleet.start();
+      await server.folderRetries.atStart();
       server.checkRunning();
       await server.listeners.open();
     } catch (error) {
+      server.folderRetries.stop();
       await server.jetstream.stop();
       await Promise.all([server.spools.stop(), server.roster.stop(), server.fleet.stop()]);
       for (const undo of server.folderMoves.splice(0)) await undo();
@@ -138,6 +142,7 @@ export class Lifecycle {
   async stop(): Promise<void> {
     const server = this.#server;
     this.#unwatchClock();
+    server.folderRetries.stop();
     server.log("notice", "", "Initiating Shutdown...");
     // Subscribers confirm their last commands while their links still run.
     const fleetStopped = server.fleet.stop();

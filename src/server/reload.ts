@@ -27,6 +27,7 @@ import type { SpoolSlot } from "../leaf/spool/slot.ts";
 import type { Listeners } from "./listen/listeners.ts";
 import type { Authentication } from "./login/authentication.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
+import type { FolderRetries } from "./node/files/folder-retries.ts";
 import type { Routes } from "./routes/routes.ts";
 import type { Slices } from "./sliced-tasks.ts";
 import type { System } from "./system/system.ts";
@@ -45,6 +46,7 @@ interface ReloadHost {
   readonly system: System;
   readonly features: readonly FeatureSlot[];
   readonly spools: SpoolSlot;
+  readonly folderRetries: FolderRetries;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
   checkRunning(): void;
@@ -98,6 +100,7 @@ export async function applyReload(
   await finish(server, logins);
   closeAboveLimit(server, options.maxConnections);
   for (const feature of server.features) await feature.reloaded?.();
+  await server.folderRetries.tryNow();
   if (selfDescription(before) !== selfDescription(options)) server.system.events.serverChanged();
 }
 

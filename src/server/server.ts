@@ -46,6 +46,7 @@ import type { NodeCrypto } from "./node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
 import { isLiveSubject } from "./live-subjects.ts";
 import { AdvertisedAddresses } from "./node/files/advertised-addresses.ts";
+import { FolderRetries } from "./node/files/folder-retries.ts";
 import { RunRecord } from "./node/files/run-record.ts";
 import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
@@ -106,6 +107,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly system: System;
   readonly jetstream: JetStreamSlot;
   readonly folderMoves: (() => Promise<void>)[] = [];
+  readonly folderRetries: FolderRetries = new FolderRetries(this);
   readonly spools: SpoolSlot = new SpoolSlot(
     this,
     async (directory) =>

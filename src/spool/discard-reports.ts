@@ -15,6 +15,11 @@ export class DiscardReports {
     return Array.from(this.#reported, ([reason, count]) => ({ reason, count }));
   }
 
+  /** Does not repeat the reports of `other`. */
+  continueFrom(other: DiscardReports): void {
+    for (const [reason, total] of other.#reported) this.#reported.set(reason, total);
+  }
+
   /** HOT PATH. */
   update(discarded: Readonly<Record<DiscardReason, number>>, ownDamaged: number): void {
     const { maxBytes, maxMsgs, maxAge, noInterest } = discarded;

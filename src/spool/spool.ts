@@ -80,6 +80,8 @@ export class Spool implements SenderOwner, HubOwner {
   #wakeAt: Millis = Infinity;
   #cancelWake: (() => void) | null = null;
   #isClosed = false;
+  /** The spool that has taken over this stand-in's messages, and the sequence of the last copy. */
+  #heir: { readonly spool: Spool; readonly seq: number } | null = null;
 
   /** Opens or creates a spool. Throws a `StorageError` if its files cannot be read. */
   constructor(
@@ -227,6 +229,19 @@ export class Spool implements SenderOwner, HubOwner {
     return true;
   }
 
+  /** Takes the place of a stand-in, whose messages it has copied. It continues its counts, so that no loss is forgotten. */
+  succeed(standIn: Spool): void {
+    standIn.#heir = { spool: this, seq: this.queue.log.lastSeq };
+    for (const reason of Object.keys(this.#discarded) as DiscardReason[])
+      this.#discarded[reason] += standIn.#discarded[reason];
+    Object.assign(this.#removed, standIn.#removed);
+    Object.assign(this.#confirmed, standIn.#confirmed);
+    this.#replaced += standIn.#replaced;
+    this.#refused = standIn.#refused;
+    standIn.discards.update(standIn.#discarded, 0);
+    this.discards.continueFrom(standIn.discards);
+  }
+
   /** Counts the spool against a limit that it shares with others, or against none. */
   share(limit: SharedLimit | null): void {
     this.#shared?.report(this, 0);
@@ -297,7 +312,7 @@ export class Spool implements SenderOwner, HubOwner {
   /** Whether the messages up to `seq` are as durable as `sync` promises. */
   isCommitted(seq: number): boolean {
     const { log } = this.queue;
-    if (this.#isClosed) return true;
+    if (this.#isClosed) return this.#heir?.spool.isCommitted(this.#heir.seq) ?? true;
     if (this.settings.sync === "always") return log.syncedSeq >= seq;
     return log.committedSeq >= seq || log.failure !== null;
   }

@@ -48,6 +48,17 @@ export const isItemFault = (error: unknown): boolean =>
   !(error instanceof StorageError) ||
   (!(error instanceof SetupError) && (error.code === "io" || error.code === "unreadable"));
 
+/** Whether a trial meets no item fault. Other errors are thrown. */
+export function succeeds(trial: () => unknown): boolean {
+  try {
+    trial();
+    return true;
+  } catch (error) {
+    if (isItemFault(error)) return false;
+    throw error;
+  }
+}
+
 /** What the waiters of an operation receive when an unexpected exception has ended it. */
 export const internalFailure = (error: unknown): StorageError =>
   new StorageError("io", `internal error: ${messageOf(error)}`);

@@ -9,6 +9,7 @@ export {
   SetupError,
   startOrFail,
   StorageError,
+  succeeds,
   type Completion,
   type Disk,
   type ReadCompletion,

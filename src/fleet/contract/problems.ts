@@ -91,6 +91,7 @@ const LATER_DEVICE_REMEDIES = {
     'Run "frond fleet init", and check that its login may receive receipts and open a second link',
   wrong_clock: "Let the device reach an NTP server, or check the hub's clock",
   consumer_offline: OFFLINE_REMEDY,
+  stream_failed: "Check the device's disk, and restart its server",
 };
 
 const LATER_HUB_REMEDIES = {
@@ -176,6 +177,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   change_waiting: "The proof of a configuration change has ended three times without a result",
   wrong_clock: "The device's spool has `timestamp`, and has found that the device's clock is wrong",
   consumer_offline: "The hub has the device's consumer, but cannot open it. Its commands wait",
+  stream_failed: "One of the device's own streams, such as MQTT's, is offline or refuses writes",
   stream_offline:
     "The hub has a stream, but cannot open it, or the cluster members that hold it do not answer",
   hub_consumer_offline:

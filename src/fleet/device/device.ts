@@ -9,7 +9,7 @@ import type { Content } from "./headers.ts";
 import { HeldDelivery } from "./held-delivery.ts";
 import type { DeviceHost } from "./host.ts";
 import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
-import { StandInGuard } from "./other-stores.ts";
+import { continueState, type Handover, StandInGuard } from "./other-stores.ts";
 import { Problems } from "./problems.ts";
 import { type Command, CommandQueue, type QueueSettings } from "./queue.ts";
 import type { HubTime } from "./receipt-timer.ts";
@@ -93,6 +93,25 @@ export class Device implements HubLinkOwner {
     return this.#stop !== null;
   }
 
+  /** No program is working on a command. */
+  get isIdle(): boolean {
+    return !this.#dispatcher.hasHandedOver;
+  }
+
+  /** Null unless the queue is a stand-in. */
+  get handover(): Handover | null {
+    return this.#guard?.handover(this.queue.state, this.queue.commands) ?? null;
+  }
+
+  /** Continues where a stand-in has ended. Call it between `configure` and `connect`. */
+  takeOver(handover: Handover): void {
+    const [{ queue }, { finished }] = [this, handover];
+    if (finished !== null) queue.noteDelivery(finished);
+    this.#guard?.took(finished, null);
+    continueState(queue.state, handover);
+    queue.save();
+  }
+
   isRunning(command: Command): boolean {
     return this.#dispatcher.isRunning(command) || this.#dispatcher.isOfServer(command);
   }
@@ -164,6 +183,7 @@ export class Device implements HubLinkOwner {
     if (this.#guard?.admits(delivery) === false) return done(false);
     const command = queue.add(delivery, content);
     if (command !== null) queue.clock.arrived(command);
+    if (command?.request === null) this.#guard?.took(delivery, command);
     // Without this status, the manager could not tell which store has the request.
     if (
       lastSeq === 0 ||

@@ -90,6 +90,10 @@ export class Dispatcher {
     return this.#running.size === 0;
   }
 
+  get hasHandedOver(): boolean {
+    return [...this.#running.values()].some(({ phase }) => phase === "handedOver");
+  }
+
   /** A plain command that has failed several times, or whose handler does not finish. */
   get failing(): Command | undefined {
     const isOverdue = (command: Command): boolean =>

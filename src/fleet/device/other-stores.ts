@@ -6,7 +6,7 @@
 import { getHeader, isTextSubset, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
 import { DEFAULT_MAX_AGE } from "../contract/names.ts";
 import { type Delivery, isSameStream } from "./delivery.ts";
-import type { State } from "./records.ts";
+import type { Counter, State } from "./records.ts";
 
 /** Call it for a new command, before the state records it. `subjects` are the device's. */
 export function noteGap(state: State, delivery: Delivery, subjects: readonly Latin1[]): void {
@@ -55,6 +55,25 @@ export function isTakenElsewhere(state: State, delivery: Delivery): boolean {
   );
 }
 
+/** What a stand-in tells the queue that replaces it. */
+export interface Handover {
+  /** Its last finished command. The hub repeats that one if the acknowledgement was lost. */
+  readonly finished: Delivery | null;
+  readonly state: Readonly<State>;
+}
+
+/** Adds a stand-in's counts, and its statuses, which would otherwise pass for those of another store. */
+export function continueState(state: State, { state: standIn }: Handover): void {
+  for (const key of Object.keys(state) as (keyof State)[])
+    if (isCounter(key)) state[key] += standIn[key];
+  if (standIn.status_seq > 0)
+    [state.status_seq, state.unconfirmed_statuses] = [standIn.status_seq, 0];
+  state.unconfirmed_statuses += standIn.unconfirmed_statuses;
+}
+
+const isCounter = (key: keyof State): key is Counter =>
+  key === "delivered" || key.startsWith("discarded_");
+
 /**
  * Keeps a device whose queue could not be opened from taking a command that this queue may hold.
  * The queue would run that command again after its repair.
@@ -67,6 +86,8 @@ export class StandInGuard {
   isHolding = false;
   #hasTaken = false;
   #firstHubTime = Infinity;
+  /** The last plain command, with its sequence in the queue. A stand-in runs no request. */
+  #last: { readonly delivery: Delivery | null; readonly seq: number } = { delivery: null, seq: 0 };
 
   told(hubTime: number): void {
     this.#firstHubTime = Math.min(this.#firstHubTime, hubTime);
@@ -76,5 +97,14 @@ export class StandInGuard {
     this.#hasTaken ||= count === 1 || time > this.#firstHubTime;
     this.isHolding = !this.#hasTaken;
     return this.#hasTaken;
+  }
+
+  /** `command` is null if an earlier stand-in has finished it. */
+  took(delivery: Delivery | null, command: { readonly seq: number } | null): void {
+    this.#last = { delivery, seq: command?.seq ?? 0 };
+  }
+
+  handover(state: State, commands: ReadonlyMap<number, unknown>): Handover {
+    return { finished: commands.has(this.#last.seq) ? null : this.#last.delivery, state };
   }
 }

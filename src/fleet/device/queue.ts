@@ -46,12 +46,12 @@ import { type DeviceClocks, type Expiring, HubClock } from "./hub-clock.ts";
 import { type CommandPrefix, localSubject } from "../contract/local-subject.ts";
 import { isTakenElsewhere, noteGap, noteRewind } from "./other-stores.ts";
 import {
+  type Counter,
   decode,
   emptyState,
   encodeMessage,
   encodeState,
   type MessageRecord,
-  type State,
 } from "./records.ts";
 import { Unanswered } from "./unanswered.ts";
 
@@ -103,8 +103,6 @@ export interface Command extends Entry, Expiring {
   /** Null for a plain command. */
   readonly request: RequestTerms | null;
 }
-
-type Counter = "delivered" | Extract<keyof State, `discarded_${string}`>;
 
 export class CommandQueue {
   /** Both by their sequence in the log, and in that order. */
@@ -202,8 +200,8 @@ export class CommandQueue {
     );
   }
 
-  /** Returns null, and stores nothing, for a repeat or for the marker of an expired command. */
-  add(delivery: Delivery, { header, payload }: Content): Command | null {
+  /** Records a delivery in `state`, and returns whether its command is new. Call `save` afterwards. */
+  noteDelivery(delivery: Delivery): boolean {
     const { state } = this;
     const isNew = !isRepeat(state, delivery) && !isTakenElsewhere(state, delivery);
     noteRewind(state, delivery);
@@ -213,6 +211,13 @@ export class CommandQueue {
       Object.assign(state, withDelivery(state, delivery));
     }
     state.consumer_seq = delivery.consumerSeq;
+    return isNew;
+  }
+
+  /** Returns null, and stores nothing, for a repeat or for the marker of an expired command. */
+  add(delivery: Delivery, { header, payload }: Content): Command | null {
+    const { state } = this;
+    const isNew = this.noteDelivery(delivery);
     const marker = payload.length === 0 ? getHeader(header, "Nats-Marker-Reason") : undefined;
     if (isNew && marker === "MaxAge") state.discarded_max_age++;
     const isRequest = termsOf(header) !== null;

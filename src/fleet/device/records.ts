@@ -76,6 +76,7 @@ const STATE_JSON = json.record("state", {
 });
 
 export type State = json.ValueOf<typeof STATE_JSON>;
+export type Counter = "delivered" | Extract<keyof State, `discarded_${string}`>;
 export const emptyState = (): State => STATE_JSON.zero();
 
 const begin = (kind: number): ByteWriter => new ByteWriter().byte(FORMAT_VERSION).byte(kind);

@@ -12,7 +12,10 @@ const POLL_INTERVAL: Millis = 5;
  * Null if nothing is in flight. Otherwise the spools keep all further messages for the next start.
  * A spool in memory has no next start, so it sends until its link closes.
  */
-export function lastConfirmations(spools: readonly LinkSpool[]): Promise<void> | null {
+export function lastConfirmations(
+  spools: readonly LinkSpool[],
+  maxWait = MAX_WAIT,
+): Promise<void> | null {
   const onDisk = spools.filter(({ path }) => path !== "");
   const isDone = (): boolean => onDisk.every(({ spool }) => spool.isIdle);
   if (isDone()) return null;
@@ -20,7 +23,7 @@ export function lastConfirmations(spools: readonly LinkSpool[]): Promise<void> |
     linked.spool.isStopping = true;
     linked.wake();
   }
-  const deadline = now() + MAX_WAIT;
+  const deadline = now() + maxWait;
   return new Promise((resolve) => {
     const timer = new Timer(() => {
       if (isDone() || now() >= deadline) resolve();

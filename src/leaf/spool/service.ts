@@ -1,9 +1,10 @@
 /** The spools of a running server: applies configurations, and gives each leaf link its spool. */
-import type { ClosedState, Link } from "../../core/index.ts";
-import { Spool, type SpoolEvent } from "../../spool/index.ts";
+import type { ClosedState, Link, Millis } from "../../core/index.ts";
+import { copyOldest, Spool, type SpoolEvent } from "../../spool/index.ts";
 import type { EventSpool, NamedDiscard } from "../program/events.ts";
 import { ServerSpoolHost } from "./host.ts";
 import { withIdentity } from "./identity.ts";
+import { lastConfirmations } from "./last-confirmations.ts";
 import type { LeafSpools } from "./leaf-spools.ts";
 import { labelOf, LinkSpool, settingsOf } from "./link-spool.ts";
 import { SpoolScheduler } from "./scheduler.ts";
@@ -13,6 +14,9 @@ import type { WantedSpool } from "./wanted.ts";
 
 // Only a server with a spool loads this file, and with it the function.
 export { wantedSpools } from "./wanted.ts";
+
+/** A stand-in that gets no confirmations for this long goes on sending, until the next attempt. */
+const MAX_CONFIRMATION_WAIT: Millis = 10_000;
 
 export class SpoolService {
   /** The spools that take messages. */
@@ -30,10 +34,16 @@ export class SpoolService {
   readonly #standby = new Map<LinkSpool, Set<Link>>();
   #configured: readonly WantedSpool[] = [];
 
-  constructor(server: SpoolServer, openDisk: OpenDisk, extras: SpoolExtras | undefined) {
+  /** `failed` is called whenever a folder cannot be opened. */
+  constructor(
+    server: SpoolServer,
+    openDisk: OpenDisk,
+    extras: SpoolExtras | undefined,
+    failed: () => void,
+  ) {
     this.#server = server;
     this.#host = new ServerSpoolHost(server);
-    const store = (this.#store = new SpoolStore(server, this.#host, openDisk, this.#open));
+    const store = (this.#store = new SpoolStore(server, this.#host, openDisk, this.#open, failed));
     this.#scheduler = new SpoolScheduler(this.#host, () => store.takeRequests());
     this.leaves =
       extras === undefined
@@ -62,8 +72,62 @@ export class SpoolService {
   }
 
   /** Finds or opens the spools. Call `commit` in the same turn, so that no login comes between. */
-  plan(configured: readonly WantedSpool[]): Plan {
-    return this.#store.plan(configured, (known) => this.leaves?.devices(configured, known) ?? []);
+  plan(configured: readonly WantedSpool[], standIns: readonly LinkSpool[] = []): Plan {
+    // The device of a stand-in may have no folder yet.
+    const owners = standIns.map(({ wanted }) => ({ owner: wanted.owner, mayServe: () => true }));
+    return this.#store.plan(
+      configured,
+      (known) => this.leaves?.devices(configured, [...known, ...owners]) ?? [],
+    );
+  }
+
+  get hasFailedFolders(): boolean {
+    return this.#store.hasFailedFolders;
+  }
+
+  /**
+   * Replaces the stand-ins whose folders can be read again. A steady sensor never leaves one empty, so
+   * each first stops sending and waits for its confirmations. No message is then sent twice.
+   */
+  async reopen(): Promise<void> {
+    await this.#store.lockAgain();
+    const standIns = this.#store.replaceable();
+    try {
+      let confirmed: Promise<void> | null = null;
+      this.#server.drive(() => (confirmed = lastConfirmations(standIns, MAX_CONFIRMATION_WAIT)));
+      await Promise.resolve(confirmed);
+      const idle = standIns.filter(({ spool }) => spool.isIdle);
+      if (idle.length > 0 || this.#store.canReadMore()) await this.#replace(idle);
+    } finally {
+      this.#server.drive(() => {
+        for (const linked of standIns) {
+          linked.spool.isStopping = false;
+          linked.wake();
+        }
+      });
+    }
+  }
+
+  /** Applies the configuration again without these stand-ins, so that the plan opens their folders as a start does. */
+  async #replace(standIns: readonly LinkSpool[]): Promise<void> {
+    const configured = this.#configured;
+    let isCommitted = false;
+    try {
+      const plan = this.#store.without(standIns, () => this.plan(configured, standIns));
+      const heirs = new Map([...plan].map(([wanted, { spool }]) => [keyOf(wanted), spool]));
+      // The new spools have no limits until the commit, so all messages fit.
+      for (const { wanted, spool } of standIns) {
+        const heir = heirs.get(keyOf(wanted));
+        if (heir !== undefined) handOver(spool, heir);
+      }
+      this.commit(configured, plan);
+      isCommitted = true;
+      this.#server.drive(() => {
+        for (const { spool } of standIns) spool.close(() => {});
+      });
+    } finally {
+      await this.closeUnused(isCommitted);
+    }
   }
 
   commit(configured: readonly WantedSpool[], plan: Plan): void {
@@ -232,5 +296,15 @@ const eventSpool = ({ remoteId, account, peer }: LinkSpool): EventSpool => ({
   account,
   peer,
 });
+
+function handOver(standIn: Spool, heir: Spool): void {
+  const { queue } = standIn;
+  for (let last = copyOldest(queue, heir); last > 0; last = copyOldest(queue, heir))
+    queue.removeRange(0, last);
+  heir.succeed(standIn);
+}
+
+const keyOf = ({ remote, owner }: WantedSpool): string =>
+  remote?.identity ?? JSON.stringify([owner.account, ...owner.peers]);
 
 const isUp = (link: Link): boolean => link.isRegistered && link.state === "active";

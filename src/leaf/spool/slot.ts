@@ -11,12 +11,21 @@ import type { SpoolService } from "./service.ts";
 import type { Plan } from "./store.ts";
 import type { SpoolsOptions, SubjectPolicy, WantedRemotes, WantedSpool } from "./wanted.ts";
 
+/** The folders of a feature that could not be opened, and the stand-ins that run in their place. */
+export interface StandIns {
+  readonly hasFailedFolders: boolean;
+  /** Replaces each stand-in whose folder can be read again, unless that could repeat its work. */
+  reopen(): Promise<void>;
+}
+
 export interface SpoolServer {
   readonly engine: BaseEngine;
   readonly options: SpoolsOptions;
   readonly platform: LeafPlatform;
   readonly remotes: LeafRemotes;
   readonly events: Events;
+  /** A page has none, because its storage is read only once. */
+  readonly folderRetries?: { watch(owner: StandIns): void };
   /** Servers with different names may use the same spools, as the tabs of a site do. */
   readonly sharesSpools?: boolean;
   readonly mqtt?: { readonly spoolPolicy: SubjectPolicy | undefined };
@@ -51,7 +60,7 @@ export interface SpoolExtras {
   rememberSpools(options: SpoolsOptions, wanted: readonly WantedSpool[], configFile: string): void;
 }
 
-export class SpoolSlot extends FeatureSlot {
+export class SpoolSlot extends FeatureSlot implements StandIns {
   service: SpoolService | null = null;
   /** False until the spools of the first configuration take messages. */
   hasStarted = false;
@@ -121,6 +130,16 @@ export class SpoolSlot extends FeatureSlot {
     return discarded;
   }
 
+  get hasFailedFolders(): boolean {
+    return this.service?.hasFailedFolders === true;
+  }
+
+  reopen(): Promise<void> {
+    return this.inTurn(() =>
+      this.isStopped ? undefined : this.service?.reopen().catch(cannotOpen),
+    );
+  }
+
   /** Resolves when the spools of remotes that a program added are open. */
   settled: Promise<void> = Promise.resolve();
 
@@ -143,7 +162,9 @@ export class SpoolSlot extends FeatureSlot {
     const undoMoves = await (this.#hasOpened ? undefined : extras)
       ?.adoptMovedSpools(options, wanted, this.#configFile())
       .catch(cannotOpen);
-    const service = (this.service ??= new SpoolService(this.#server, this.#openDisk, extras));
+    const service = (this.service ??= new SpoolService(this.#server, this.#openDisk, extras, () =>
+      this.#server.folderRetries?.watch(this),
+    ));
     let isCommitted = false;
     try {
       const configured = await service.prepare(wanted, this.#configFile()).catch(cannotOpen);

@@ -8,6 +8,7 @@ import {
   isSameServer,
   PURGE_FILE,
   readFolders,
+  readSnapshot,
   type SpoolOwner,
   writeOwner,
 } from "../../spool/index.ts";
@@ -18,6 +19,7 @@ import {
   MemoryDisk,
   runSteps,
   StandInDisk,
+  succeeds,
 } from "../../storage/index.ts";
 import { chooseFolders, ownedOf } from "./folder-choice.ts";
 import { foreignBacklog } from "./foreign-backlog.ts";
@@ -35,7 +37,7 @@ const IN_MEMORY: FolderEntry = { folder: "memory", owner: null };
 /** An open spool. Without a disk, it is in memory. */
 interface Entry {
   readonly linked: LinkSpool;
-  readonly disk: LockedDisk | null;
+  disk: LockedDisk | null;
   readonly folder: string;
   /** The folder could not be opened. It stays as it is, and the spool runs on a stand-in. */
   readonly hasFailed: boolean;
@@ -50,6 +52,13 @@ interface Unused {
   readonly disk: LockedDisk;
   readonly folder: string;
   readonly owner: SpoolOwner;
+}
+
+/** A folder that could not be read. "" stands for the directory. */
+interface Unread {
+  readonly disk: LockedDisk;
+  readonly folder: string;
+  readonly fault: Error;
 }
 
 /** An open spool, or a folder, which can serve only a spool of its own directory. */
@@ -76,13 +85,14 @@ export class SpoolStore {
   readonly #host: ServerSpoolHost;
   readonly #openDisk: OpenDisk;
   readonly #openSpool: OpenSpool;
+  readonly #failed: () => void;
   readonly #disks = new Map<string, LockedDisk>();
   readonly #entries = new Map<LinkSpool, Entry>();
-  readonly #openPaths = new Set<string>();
+  readonly #openPaths = new Map<string, LinkSpool>();
   /** Why a directory could not be locked. Its member of `#disks` is a stand-in. */
   readonly #lockFaults = new WeakMap<LockedDisk, Error>();
   /** By path, the directories that the last plan could not list, and the folders whose owner it could not read. */
-  readonly #unread = new Map<string, Error>();
+  readonly #unread = new Map<string, Unread>();
   /** The folders that the last plan left without a link. They count once it is committed. */
   #orphans: Unused[] = [];
   /** The new spools whose `spool.json` could not be written yet, as on a full disk. */
@@ -94,11 +104,13 @@ export class SpoolStore {
     host: ServerSpoolHost,
     openDisk: OpenDisk,
     openSpool: OpenSpool,
+    failed: () => void,
   ) {
     this.#server = server;
     this.#host = host;
     this.#openDisk = openDisk;
     this.#openSpool = openSpool;
+    this.#failed = failed;
   }
 
   /** The spools that are open or being closed, whether they take messages or not. */
@@ -123,6 +135,50 @@ export class SpoolStore {
   /** Whether a spool runs without its folder, which could not be opened. */
   hasFailed(linked: LinkSpool): boolean {
     return this.#entries.get(linked)?.hasFailed === true;
+  }
+
+  get hasFailedFolders(): boolean {
+    return this.#standIns().length + this.#unreadFolders().length > 0;
+  }
+
+  /** Tries the directories that could not be locked. */
+  async lockAgain(): Promise<void> {
+    for (const [directory, standIn] of this.#disks) {
+      const disk = this.#lockFaults.has(standIn) ? await this.#lockOrStandIn(directory) : standIn;
+      if (disk === standIn || this.#lockFaults.has(disk)) continue;
+      this.#disks.set(directory, disk);
+      for (const entry of this.#entries.values()) if (entry.disk === standIn) entry.disk = disk;
+      this.#unread.delete(standIn.describe(""));
+      this.#noteUnread(disk, "", this.#lockFaults.get(standIn) as Error);
+    }
+  }
+
+  /** The stand-ins that may end, and whose folders can be read now. It changes no file. */
+  replaceable(): LinkSpool[] {
+    const canOpen = ({ disk, folder }: Entry): boolean =>
+      disk !== null &&
+      this.#canRead(disk, folder) &&
+      succeeds(() => readSnapshot(this.#host, disk, folder));
+    return this.#standIns()
+      .filter((entry) => mayEnd(entry) && canOpen(entry))
+      .map(({ linked }) => linked);
+  }
+
+  /** Whether a new plan would see folders that the last one could not read, such as those of absent devices. */
+  canReadMore(): boolean {
+    return this.#unreadFolders().some(({ disk, folder }) => this.#canRead(disk, folder));
+  }
+
+  /** Forgets these stand-ins and calls `plan`. If that throws, they stay. */
+  without(standIns: readonly LinkSpool[], plan: () => Plan): Plan {
+    const entries = standIns.map((linked) => this.#entries.get(linked) as Entry);
+    for (const linked of standIns) this.#forget(linked);
+    try {
+      return plan();
+    } catch (error) {
+      for (const entry of entries) this.#add(entry);
+      throw error;
+    }
   }
 
   /** Finds or opens a spool for each configured one, and for each of `devicesOf`. */
@@ -325,6 +381,34 @@ export class SpoolStore {
     return this.#openPaths.has(disk.describe(folder));
   }
 
+  #standIns(): Entry[] {
+    return [...this.#entries.values()].filter((one) => one.hasFailed && one.linked.isActive);
+  }
+
+  /** What the last plan could not read, and no stand-in replaces. */
+  #unreadFolders(): Unread[] {
+    const disks = new Set(this.#disks.values());
+    return [...this.#unread.values()].filter(
+      ({ disk, folder }) => disks.has(disk) && !this.#isOpen(disk, folder),
+    );
+  }
+
+  /** Whether the directory can be listed, and the folder's owner can be read. */
+  #canRead(disk: LockedDisk, folder: string): boolean {
+    return (
+      !this.#lockFaults.has(disk) &&
+      succeeds(() => {
+        const [found] = readFolders(disk, (one) => one === folder);
+        if (found?.fault) throw found.fault;
+      })
+    );
+  }
+
+  #noteUnread(disk: LockedDisk, folder: string, fault: Error): void {
+    this.#unread.set(disk.describe(folder), { disk, folder, fault });
+    this.#failed();
+  }
+
   async #lockOrStandIn(directory: string): Promise<LockedDisk> {
     try {
       return await this.#openDisk(directory);
@@ -343,13 +427,13 @@ export class SpoolStore {
       if (lockFault !== undefined) throw lockFault;
       const folders = readFolders(disk, (folder) => !this.#isOpen(disk, folder));
       for (const { folder, fault } of folders)
-        if (fault !== undefined) this.#unread.set(disk.describe(folder), fault);
+        if (fault !== undefined) this.#noteUnread(disk, folder, fault);
       return folders;
     } catch (error) {
       if (!isItemFault(error)) throw error;
       const [path, fault] = [disk.describe(""), errorOf(error)];
       this.#host.log("error", `Cannot read the spool directory ${path}: ${fault.message}`);
-      this.#unread.set(path, fault);
+      this.#noteUnread(disk, "", fault);
       return [];
     }
   }
@@ -360,29 +444,26 @@ export class SpoolStore {
     let linked: LinkSpool;
     let hasFailed = false;
     try {
-      const fault = disk && (this.#unread.get(path) ?? this.#unread.get(disk.describe("")));
-      if (fault) throw fault;
+      const unread = disk && (this.#unread.get(path) ?? this.#unread.get(disk.describe("")));
+      if (unread) throw unread.fault;
       linked = this.#openSpool(wanted, disk ?? new MemoryDisk(), folder, path);
     } catch (error) {
       if (disk === null || !isItemFault(error)) throw error;
       const failure = `Cannot open ${labelOf(wanted)} in ${path}: ${errorOf(error).message}`;
-      const effect =
-        "The folder stays as it is, and new messages wait in memory until the next start";
+      const effect = "The folder stays as it is, and new messages wait in memory until it opens";
       this.#host.log("error", `${failure}. ${effect}`);
       const standIn = new StandInDisk((inner) => disk.describe(inner), error);
       linked = this.#openSpool(wanted, standIn, folder, path);
       hasFailed = true;
+      this.#failed();
     }
-    this.#entries.set(linked, {
-      linked,
-      disk,
-      folder,
-      hasFailed,
-      savedOwner: owner,
-      written: null,
-    });
-    this.#openPaths.add(path);
+    this.#add({ linked, disk, folder, hasFailed, savedOwner: owner, written: null });
     return linked;
+  }
+
+  #add(entry: Entry): void {
+    this.#entries.set(entry.linked, entry);
+    this.#openPaths.set(entry.linked.path, entry.linked);
   }
 
   #createOwner(entry: Entry, disk: LockedDisk, done: Completion): void {
@@ -442,7 +523,7 @@ export class SpoolStore {
 
   #forget(linked: LinkSpool): void {
     this.#entries.delete(linked);
-    this.#openPaths.delete(linked.path);
+    if (this.#openPaths.get(linked.path) === linked) this.#openPaths.delete(linked.path);
   }
 
   /** Waits for an operation on the disk. A failure is logged. */
@@ -465,6 +546,10 @@ export class SpoolStore {
     }
   }
 }
+
+/** A stand-in keeps its messages while its link is down, and while their times may still be corrected. */
+const mayEnd = ({ linked: { spool, link } }: Entry): boolean =>
+  spool.queue.count === 0 || (link !== null && spool.times?.holds(false) !== true);
 
 /** The path of the configuration identifies only a server without a name. */
 const isCurrent = (owner: SpoolOwner, saved: SpoolOwner): boolean => {

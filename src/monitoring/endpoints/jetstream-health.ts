@@ -1,6 +1,6 @@
 /** JetStream's checks of `/healthz`: it runs, every stored stream is recovered, and writes work. */
 import { quoteText } from "../../core/index.ts";
-import type { JetStreamView } from "../jetstream-view.ts";
+import type { JetStreamAccountView, JetStreamView } from "../jetstream-view.ts";
 import type { MonitorState } from "../state.ts";
 
 export interface JetStreamHealthOptions {
@@ -60,6 +60,15 @@ function storageProblems(
     const error = `JetStream account '${name}' could not be resolved`;
     return [{ code: 503, type: "ACCOUNT", account: name, error }];
   }
+  return streamProblems(name, account, only);
+}
+
+/** The streams of an account that are offline or cannot be written. It does not read the disk. */
+export function streamProblems(
+  name: string,
+  account: JetStreamAccountView,
+  only = "",
+): JetStreamProblem[] {
   if (account.isUnlisted) {
     const error = `JetStream account '${name}' could not be recovered`;
     return [{ code: 503, type: "ACCOUNT", account: name, error }];

@@ -17,6 +17,7 @@ import {
 import { inboxPrefix } from "../../fleet/contract/names.ts";
 import { Device, type ServerRequests } from "../../fleet/device/device.ts";
 import type { DeviceHost } from "../../fleet/device/host.ts";
+import type { Handover } from "../../fleet/device/other-stores.ts";
 import { commandPrefixes, localSubject } from "../../fleet/contract/local-subject.ts";
 import { commandLosses } from "../../fleet/device/queue-status.ts";
 import type { CommandRow } from "../../monitoring/dashboard/views.ts";
@@ -88,6 +89,21 @@ export class FleetDevice {
 
   get isStandIn(): boolean {
     return this.#device.queue.isStandIn;
+  }
+
+  /** No program is working on a command. */
+  get isIdle(): boolean {
+    return this.#device.isIdle;
+  }
+
+  /** Null unless the queue is a stand-in. */
+  get handover(): Handover | null {
+    return this.#device.handover;
+  }
+
+  /** Call it between `configure` and `connect`. */
+  takeOver(handover: Handover): void {
+    this.#device.takeOver(handover);
   }
 
   get link(): Link | null {

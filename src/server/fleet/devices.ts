@@ -2,15 +2,16 @@
 import { deviceNameFault, type FleetOptions, remoteName } from "../../config/index.ts";
 import { hasConfigKeys } from "../../config/fleet-options.ts";
 import { type ClosedState, type Link, messageOf, type Millis } from "../../core/index.ts";
+import type { Handover } from "../../fleet/device/other-stores.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import { isItemFault, MemoryDisk, StandInDisk } from "../../storage/index.ts";
 import { certificateExpiry } from "../node/fleet/files.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
-import type { OpenDisk } from "../../leaf/spool/slot.ts";
+import type { LockedDisk, OpenDisk } from "../../leaf/spool/slot.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import { FleetDevice, type ManageConfig } from "./device.ts";
 import { configuredLogin, deviceName, type DeviceLogin, loginOf } from "./login.ts";
-import { QueueFolders } from "../node/spool/queue-folders.ts";
+import { QueueFolders, readQueue } from "../node/spool/queue-folders.ts";
 import type { FleetServer, FleetSlot } from "./slot.ts";
 
 interface Entry {
@@ -18,7 +19,12 @@ interface Entry {
   /** "" for a queue in memory. */
   readonly path: string;
   readonly unlock: () => void;
+  /** Locks the folder that a stand-in replaces. Null for a queue that is open. */
+  readonly relock: Lock | null;
 }
+
+/** Resolves with null for a queue in memory. */
+type Lock = () => Promise<LockedDisk | null>;
 
 export class FleetDevices {
   readonly #server: FleetServer;
@@ -28,13 +34,19 @@ export class FleetDevices {
   /** The login of each remote's last link. */
   readonly #logins = new WeakMap<Remote, DeviceLogin & { readonly link: number }>();
   readonly #loadConfigSupport: FleetSlot["loadConfigSupport"];
+  /** By path, what closed stand-ins have done. The queue learns it when it opens. */
+  readonly #handovers = new Map<string, Handover>();
+  readonly #failed: () => void;
   #manage: ManageConfig | null = null;
 
+  /** `failed` is called whenever a folder cannot be opened. */
   constructor(
     server: FleetServer,
     openDisk: OpenDisk,
     loadConfigSupport: FleetSlot["loadConfigSupport"],
+    failed: () => void,
   ) {
+    this.#failed = failed;
     this.#loadConfigSupport = loadConfigSupport;
     this.#server = server;
     this.#openDisk = openDisk;
@@ -52,6 +64,17 @@ export class FleetDevices {
     for (const remote of remotes)
       await this.#update(remote).catch((error: unknown) => errors.push(error));
     if (errors.length > 0) throw errors[0];
+  }
+
+  /** A stand-in's waiting commands are still at the hub, which repeats them. */
+  async reopen(): Promise<void> {
+    for (const [remote, { device, path, relock }] of Array.from(this.#open)) {
+      const isReadable = relock !== null && device.isIdle && (await canRead(path, relock));
+      // A program may have got a command meanwhile.
+      if (!isReadable || !device.isIdle) continue;
+      await this.#close(remote);
+      await this.#update(remote);
+    }
   }
 
   /** Returns false if `update` must open a queue first. */
@@ -142,11 +165,15 @@ export class FleetDevices {
     try {
       if (path !== "" && [...this.#open.values()].some((other) => other.path === path))
         throw new Error("another remote has this name: give one of them its own fleet { dir }");
-      entry = await this.#openFolder(remote, name, options, path).catch((error: unknown) => {
+      const lock = this.#lockOf(remote, name, path);
+      entry = await this.#openFolder(remote, name, options, path, lock).catch((error: unknown) => {
         if (path === "" || !isItemFault(error)) throw error;
-        return this.#standIn(remote, name, options, path, error);
+        return { ...this.#standIn(remote, name, options, path, error), relock: lock };
       });
       entry.device.configure(options, this.#manage);
+      const handover = this.#handovers.get(path);
+      if (handover !== undefined) entry.device.takeOver(handover);
+      this.#handovers.delete(path);
       this.#open.set(remote, entry);
       return entry;
     } catch (error) {
@@ -156,21 +183,31 @@ export class FleetDevices {
     }
   }
 
+  /** Only the first lock looks for the queue in earlier directories, because that may log a warning. */
+  #lockOf(remote: Remote, name: string, path: string): Lock {
+    let isAdopted = false;
+    return async () => {
+      if (!isAdopted) await this.#folders.adopt(remote.options, name);
+      isAdopted = true;
+      return path === "" ? null : this.#openDisk(path);
+    };
+  }
+
   async #openFolder(
     remote: Remote,
     name: string,
     options: FleetOptions,
     path: string,
+    lock: Lock,
   ): Promise<Entry> {
-    await this.#folders.adopt(remote.options, name);
-    const disk = path === "" ? null : await this.#openDisk(path);
+    const disk = await lock();
     const unlock = (): void => disk?.close();
     try {
       const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
       this.#folders.record(remote.options, path);
       const content = `${device.waiting} waiting in ${disk?.describe("") ?? "memory"}`;
       this.#server.log("notice", "", `Opened the commands of the device ${name}: ${content}`);
-      return { device, path, unlock };
+      return { device, path, unlock, relock: null };
     } catch (error) {
       unlock();
       throw error;
@@ -184,12 +221,13 @@ export class FleetDevices {
     options: FleetOptions,
     path: string,
     cause: unknown,
-  ): Entry {
+  ): Omit<Entry, "relock"> {
     const failure = `Cannot open the commands of the device ${name} in ${path}: ${messageOf(cause)}`;
-    const effect = "The folder stays as it is, and its commands wait until the next start";
+    const effect = "The folder stays as it is, and its commands wait until it opens";
     this.#server.log("error", "", `${failure}. ${effect}`);
     const disk = new StandInDisk((inner) => `${path}/${inner}`, cause);
     const device = new FleetDevice(this.#server, remote, name, options, disk);
+    this.#failed();
     return { device, path, unlock() {} };
   }
 
@@ -199,7 +237,8 @@ export class FleetDevices {
     const error = await device.close();
     this.#open.delete(remote);
     unlock();
-    const { link, name, waiting } = device;
+    const { link, name, waiting, handover } = device;
+    if (handover !== null) this.#handovers.set(path, handover);
     // Without `fleet`, the link routes the subjects of commands as any others.
     if (link !== null && !remote.options.fleet)
       server.drive(() => device.port.setIntake(link, null));
@@ -234,6 +273,21 @@ export class FleetDevices {
       // The credentials file has been removed since the link read it.
       return known ?? null;
     }
+  }
+}
+
+/** Whether a queue would open now. It changes none of its files. */
+async function canRead(path: string, lock: Lock): Promise<boolean> {
+  let disk: LockedDisk | null = null;
+  try {
+    disk = await lock();
+    if (disk !== null) readQueue(disk);
+    return true;
+  } catch (error) {
+    if (isItemFault(error)) return false;
+    throw new Error(`Can't open the commands in ${path}: ${messageOf(error)}`, { cause: error });
+  } finally {
+    disk?.close();
   }
 }
 

@@ -11,7 +11,8 @@ import {
 import { type FeatureService, FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
 import type { Platform } from "../../leaf/runtime/platform.ts";
 import type { LeafRemotes } from "../../leaf/remotes/leaf-remotes.ts";
-import type { OpenDisk, SpoolSlot } from "../../leaf/spool/slot.ts";
+import type { OpenDisk, SpoolSlot, StandIns } from "../../leaf/spool/slot.ts";
+import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { MovesHost } from "../node/spool/folder-moves.ts";
 import type { ManageConfig } from "./device.ts";
 import type { FleetDevices } from "./devices.ts";
@@ -23,13 +24,15 @@ export interface FleetServer extends MovesHost {
   readonly platform: Platform;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
+  readonly jetstream: JetStreamSlot;
+  readonly folderRetries: { watch(owner: StandIns): void };
   readonly runs: { readonly uncleanStops: number };
   readonly started: Millis;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
 }
 
-export class FleetSlot extends FeatureSlot {
+export class FleetSlot extends FeatureSlot implements StandIns {
   /** Null until a remote has `fleet`. */
   devices: FleetDevices | null = null;
   readonly service: FeatureService;
@@ -67,10 +70,20 @@ export class FleetSlot extends FeatureSlot {
     return this.start().catch((error: unknown) => this.#server.log("error", "", messageOf(error)));
   }
 
+  get hasFailedFolders(): boolean {
+    return this.devices?.all.some(({ isStandIn }) => isStandIn) === true;
+  }
+
+  reopen(): Promise<void> {
+    return this.inTurn(() => (this.isStopped ? undefined : this.devices?.reopen()));
+  }
+
   async #load(): Promise<void> {
     const { FleetDevices } = await import("./devices.ts");
     if (!this.isStopped)
-      this.devices ??= new FleetDevices(this.#server, this.openDisk, this.loadConfigSupport);
+      this.devices ??= new FleetDevices(this.#server, this.openDisk, this.loadConfigSupport, () =>
+        this.#server.folderRetries.watch(this),
+      );
   }
 
   #linkUp(link: Link): void {

@@ -4,6 +4,7 @@ import { type DeviceProblem, type Status, STATUS_VERSION } from "../../fleet/con
 import type { Device } from "../../fleet/device/device.ts";
 import { commandLosses, queueStatus } from "../../fleet/device/queue-status.ts";
 import { remoteHealth, type SpoolView } from "../../monitoring/index.ts";
+import { streamProblems } from "../../monitoring/endpoints/jetstream-health.ts";
 import { spoolProblems } from "../../monitoring/link-health.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import { FROND_VERSION } from "../../leaf/runtime/version.ts";
@@ -46,6 +47,17 @@ function deniedReadings({ hub }: Device, { options }: Remote, now: Millis): Devi
   ];
 }
 
+/** The first of the device's own streams that fails `/healthz`. MQTT's clients depend on some of them. */
+function failedStream({ jetstream }: FleetServer): { code: string; text: string }[] {
+  const view = jetstream.service?.view;
+  for (const name of view?.accountNames() ?? []) {
+    const account = view?.account(name);
+    const [first] = account ? streamProblems(name, account) : [];
+    if (first) return [{ code: "stream_failed", text: `has a fault: ${first.error}` }];
+  }
+  return [];
+}
+
 function wrongClock(server: FleetServer, { identity }: Remote): { code: string; text: string }[] {
   const fault = server.spools.service?.ofRemote(identity)?.spool.times?.clock.fault;
   return fault ? [{ code: "wrong_clock", text: `has a clock that is ${fault}: it needs NTP` }] : [];
@@ -77,6 +89,7 @@ export function deviceStatus(
     ...device.problems,
     ...deniedReadings(device, remote, now),
     ...spools.flatMap((one) => problemsOf(one, device, now)),
+    ...failedStream(server),
     ...waitingChange(device),
     ...wrongClock(server, remote),
   ]

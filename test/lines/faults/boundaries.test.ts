@@ -10,7 +10,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, mock, test } from "node:test";
 import { repoPath } from "../../support/root.ts";
 import { FIRST_SEED } from "../../support/seeds.ts";
 import { slowTest } from "../../support/slow.ts";
@@ -20,6 +20,12 @@ import { ERRORS, type Fault, type Files, isWithin } from "./card.ts";
 import { ACCOUNTS, configOf, consumerOf, CONSUMERS, Plant, STREAMS } from "./plant.ts";
 
 const { folderName } = await import("../../../src/storage/index.ts");
+const { FolderRetries } = await import("../../../src/server/node/files/folder-retries.ts");
+
+// The wait at the start takes real time, so each case gets one round of it.
+mock.method(FolderRetries.prototype, "atStart", function (this: { tryNow(): Promise<void> }) {
+  return this.tryNow();
+});
 
 const MAX_FAILURES = 30;
 const READ_ERRORS = ["an unreadable sector", "a failed open"];

@@ -3,10 +3,11 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { basename, join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { beforeEach, test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { type LinkzReport, linkHealth } from "../../../src/monitoring/index.ts";
 import type { Server } from "../../../src/server/index.ts";
+import { FolderRetries } from "../../../src/server/node/files/folder-retries.ts";
 import { predictSpoolStart } from "../../../src/server/node/spool/prediction.ts";
 import {
   knownDirectories,
@@ -17,6 +18,11 @@ import { FaultProxy } from "../../../src/testing/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start, until } from "../peers.ts";
 import { Hub } from "./fleet.ts";
+
+// `test/lines/passing-faults.test.ts` tests the wait at the start.
+beforeEach((t) => {
+  (t as TestContext).mock.method(FolderRetries.prototype, "atStart", () => Promise.resolve());
+});
 
 const systemError = (code: string, errno: number) => (): Error =>
   Object.assign(new Error(`${code}: injected`), { code, errno: -errno });
@@ -133,6 +139,52 @@ for (const [place, locate] of Object.entries(PLACES)) {
     });
   }
 }
+
+for (const [place, locate] of Object.entries(PLACES))
+  test(`after an I/O error in ${place} has passed, a reload returns to the folder`, async (t) => {
+    const site = await twoSpools(t);
+    const [path, calls] = locate(site);
+    const repair = fail(t, path, EIO, calls);
+    const { server } = await start(t, site.options());
+    await server.update({});
+    equal(counts(server)[0], "failed");
+    repair();
+    await server.update({});
+    deepEqual(counts(server), [1, 1]);
+    server.publish("north.a", "new");
+    await server.flush();
+    await server.stop();
+    site.line.refuse(false);
+    await start(t, site.options());
+    deepEqual(await site.stored(2), ["old", "new"]);
+  });
+
+test("a stand-in with messages stays while its neighbour returns to their directory", async (t) => {
+  const site = await twoSpools(t);
+  const before = filesIn(site.folder);
+  const repair = fail(t, site.dir, EIO);
+  const { server } = await start(t, site.options());
+  server.publish("north.a", "new");
+  repair();
+  await server.update({});
+  deepEqual([counts(server), filesIn(site.folder)], [["failed", 1], before]);
+  site.line.refuse(false);
+  deepEqual(await site.stored(2), ["new", "old"]);
+});
+
+test("a folder that turns out to be another server's keeps its stand-in and its files", async (t) => {
+  const site = await twoSpools(t);
+  editOwner(site.folder, { server: "other" });
+  const before = filesIn(site.folder);
+  const repair = fail(t, site.dir, EIO, ["readdirSync"]);
+  const { server, log } = await start(t, site.options());
+  repair();
+  for (let reload = 0; reload < 2; reload++) await server.update({});
+  equal(log.filter((line) => line.includes("belongs to another server")).length, 1);
+  server.publish("north.a", "new");
+  site.line.refuse(false);
+  deepEqual([await site.stored(1), filesIn(site.folder)], [["new"], before]);
+});
 
 test("a spool whose mark is lost works, with all its messages", async (t) => {
   const site = await twoSpools(t);
@@ -304,6 +356,17 @@ for (const place of ["dir", "folder", "segment"] as const) {
   });
 }
 
+for (const place of ["dir", "folder", "segment"] as const)
+  test(`a reload opens a command queue whose ${place} can be read again`, async (t) => {
+    const device = await stoppedDevice(t);
+    const repair = fail(t, device[place], EIO);
+    const { server } = await start(t, device.options);
+    repair();
+    await server.update({});
+    const { remotes } = (await (await get(server, "/linkz")).json()) as LinkzReport;
+    deepEqual([remotes[0]?.fleet !== undefined, remotes[0]?.fleet?.error], [true, undefined]);
+  });
+
 test("a command queue opens without its owner.json, and beside lost+found", async (t) => {
   const { dir, options, folder } = await stoppedDevice(t);
   fs.mkdirSync(join(dir, "lost+found"));
@@ -335,6 +398,25 @@ for (const user of ["b", "pümp@site"]) {
     deepEqual(await (await hub.logIn(user)).bodies(1), ["old"]);
   });
 }
+
+test("a hub finds the spools of absent devices once their directory can be listed", async (t) => {
+  const hub = await Hub.start(t, undefined, ["a", "b", "c"]);
+  await hub.visit("a", "b");
+  for (const name of ["a", "b"]) await hub.command(name, "old");
+  const { path } = hub.spool("a");
+  await hub.server.stop();
+  const repair = fail(t, join(path, ".."), EIO, ["readdirSync"]);
+  await hub.restart();
+  const connected = await hub.logIn("a");
+  await hub.visit("c");
+  repair();
+  await hub.server.update({});
+  deepEqual(await connected.bodies(1), ["old"]);
+  for (const name of ["b", "c"]) await hub.command(name, "new");
+  await hub.restart();
+  deepEqual(await (await hub.logIn("b")).bodies(2), ["old", "new"]);
+  deepEqual(await (await hub.logIn("c")).bodies(1), ["new"]);
+});
 
 test("an unreadable record in spool-dirs hides no other", (t) => {
   const state = directory();

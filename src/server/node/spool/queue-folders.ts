@@ -11,7 +11,7 @@ import {
 } from "../../../config/index.ts";
 import { json, messageOf } from "../../../core/index.ts";
 import { CommandQueue } from "../../../fleet/device/queue.ts";
-import { folderName, readOnly } from "../../../storage/index.ts";
+import { type Disk, folderName, readOnly } from "../../../storage/index.ts";
 import { NodeDisk, nodeHost } from "../../../storage/node/index.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
 import { date, now } from "../../../leaf/runtime/clock.ts";
@@ -30,6 +30,8 @@ const OWNER = json.record("owner", {
   peers: json.listOf(json.string),
 });
 type QueueOwner = json.ValueOf<typeof OWNER>;
+
+const ignore = (): void => {};
 
 export class QueueFolders {
   readonly #server: FleetServer;
@@ -136,9 +138,8 @@ function readOwner(path: string): QueueOwner | null {
   return read.ok ? read.value : null;
 }
 
-/** Describes a closed queue without changing it. Null if it is empty. */
-function contentOf(path: string): string | null {
-  const ignore = (): void => {};
+/** Reads a closed queue without changing it. Throws if it cannot be read. */
+export function readQueue(disk: Disk): CommandQueue {
   const host = {
     ...nodeHost(ignore),
     now,
@@ -147,9 +148,14 @@ function contentOf(path: string): string | null {
     after: () => ignore,
     newToken: () => "",
   };
+  return new CommandQueue(host, readOnly(disk), disk.describe(""));
+}
+
+/** Describes a closed queue. Null if it is empty. */
+function contentOf(path: string): string | null {
   const disk = new NodeDisk(path, ignore);
   try {
-    const { commands, results } = new CommandQueue(host, readOnly(disk), path);
+    const { commands, results } = readQueue(disk);
     if (commands.size + results.size === 0) return null;
     return `holds ${commands.size} commands and ${results.size} results that are not delivered`;
   } catch (error) {
