@@ -39,6 +39,8 @@ export interface InfoFields {
   import?: RulesJson | undefined;
   export?: RulesJson | undefined;
   info_on_connect?: boolean | undefined;
+  /** Frond's own: a PING that comes with CONNECT is answered after the initial interest. */
+  interest_first?: boolean | undefined;
   leafnode_urls?: readonly string[] | undefined;
   xkey?: string | undefined;
   cluster_dynamic?: boolean | undefined;
@@ -102,6 +104,7 @@ const ORDER: readonly (keyof InfoFields)[] = [
   "import",
   "export",
   "info_on_connect",
+  "interest_first",
   "leafnode_urls",
   "xkey",
   "cluster_dynamic",

@@ -346,6 +346,7 @@ export class Attempt {
       maxPending: options.maxPending,
       pendingPolicy: options.pendingPolicy,
       maxLag: options.maxLag,
+      awaitsInterest: options.spool !== null,
       filter: options.filter && crossingFilter(options.filter),
       tls: this.wantsTls,
       websocket: isWebSocketUrl(url),

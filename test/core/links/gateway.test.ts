@@ -268,3 +268,13 @@ test("silent peers are closed", () => {
     ["Authentication Timeout", "Stale Connection"],
   );
 });
+
+test("a gateway's PING is answered after the whole initial interest", () => {
+  const { client, inbound, pass } = server();
+  client().send(Array.from({ length: 20_000 }, (_, n) => `SUB orders.${n} ${n}\r\n`).join(""));
+  for (let i = 0; i < 100; i++) pass(1);
+  const peer = inbound(`CONNECT {"gateway":"B"}\r\n${info({})}PING\r\n`);
+  for (let i = 0; i < 100; i++) pass(1);
+  const [before = "", after] = (peer.greeted + peer.take()).split("PONG\r\n");
+  deepEqual([before.split("RS+ $G orders.").length - 1, after], [20_000, ""]);
+});

@@ -450,6 +450,7 @@ export class LeafAcceptor {
       import: second && own !== null ? rulesJson(own.subscribe) : undefined,
       export: second && own !== null ? rulesJson(own.publish) : undefined,
       info_on_connect: true,
+      interest_first: occasion.nonce,
       leafnode_urls: leaf.urls,
       ws_connect_urls: options.websocket?.connectUrls,
     });

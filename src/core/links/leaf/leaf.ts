@@ -8,9 +8,9 @@
  *     INFO #1 {nonce, leafnode_urls …}   ->
  *     [                                  <-    INFO {compression}        S2 from here on
  *     INFO #1' (the same, in S2)         ->  ]
- *                                        <-    CONNECT {…}
+ *                                        <-    CONNECT {…} [PING]
  *     INFO #2 {connect_info, import …}   ->
- *     LS+ …                              <->   LS+ …
+ *     LS+ … [PONG]                       <->   LS+ …
  */
 import { buildResult, Match, partOf } from "../../model/account/match.ts";
 import {
@@ -71,6 +71,8 @@ import type { PacedOutput } from "../../model/flow/paced-output.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
+/** `LS+ ` and the line end. */
+const LINE_BYTES = 6;
 
 const HMSG = new Uint8Array([72, 77, 83, 71, 32]); // "HMSG "
 
@@ -311,6 +313,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#adaptCompression(link);
     } else if (verb === "PING") {
       link.lastActivity = engine.now;
+      if (link.leaf !== null) link.paced?.initialInterest.pinged(link.leaf, engine.now);
       if (engine.hooks.holdsPong?.(link, () => this.#pong(link)) !== true) this.#pong(link);
       if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
     } else if (verb === "+OK" && link.paced !== null) link.paced.heldUpAt = engine.now;
@@ -349,7 +352,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   #pong(link: Link): void {
     const engine = this.#engine;
     const output = link.paced;
-    const room = output?.window.room(engine.now, link.inBytes) ?? 0;
+    const room = output?.room(link, engine.now) ?? 0;
     const isFree = output?.shaper === null && !output.isHeld;
     if (output === null || (isFree && room >= output.waiting(link) + PONG_BYTES)) {
       send(engine, link, "PONG\r\n");
@@ -444,6 +447,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       return;
     }
     link.lastActivity = engine.now;
+    link.paced?.initialInterest.received(end - start + LINE_BYTES, engine.now);
     const token = (k: number): Latin1 => latin1(bytes, tokens.starts[k] ?? 0, tokens.ends[k] ?? 0);
     const subject = token(0);
     const queue = count === 3 ? token(1) : "";

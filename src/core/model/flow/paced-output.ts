@@ -7,6 +7,7 @@ import type { Millis, SendQueueReport, WireMeter } from "../../contract/contract
 import type { LineEstimate } from "../../contract/line-estimate.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 import { DefaultLinger } from "./default-linger.ts";
+import { InitialInterest } from "./initial-interest.ts";
 import type { Overflow } from "./overflow.ts";
 import { SendWindow } from "./send-window.ts";
 import type { Link } from "../link/link.ts";
@@ -54,6 +55,7 @@ export class PacedOutput {
   /** Set while the link has `urgent`, `linger` or `max_bandwidth`. It then writes all output. */
   shaper: Shaper | null = null;
   readonly defaultLinger: DefaultLinger = new DefaultLinger(this);
+  readonly initialInterest: InitialInterest = new InitialInterest(this);
   /** Flushes output that waits for the clock. */
   timer: Timer | null = null;
   /** The total bytes that have left the shaper's urgent queue. */
@@ -107,6 +109,11 @@ export class PacedOutput {
 
   overflow(isUrgent: boolean): Overflow | null {
     return this.overflows?.[isUrgent ? 1 : 0] ?? null;
+  }
+
+  /** How many bytes the send window allows now. */
+  room(link: Link, now: Millis): number {
+    return this.window.room(now, link.inBytes, this.initialInterest.holdsPongs());
   }
 
   /** The bytes that the link has received on the wire, including those of an unfinished block. */

@@ -68,6 +68,8 @@ const SHORT_TIME: Millis = 500;
 const IDLE_SAMPLES = 3;
 /** The most unanswered PINGs. */
 const MAX_PROBES = 256;
+/** The extra room for each byte of the peer's initial interest. It also covers the PINGs. */
+const INTEREST_CREDIT = 2;
 
 /** A PING that was sent and not answered. */
 interface Probe {
@@ -138,6 +140,11 @@ export class SendWindow {
   #writtenSince: Millis = 0;
   /** The window's bytes for each byte on the wire. */
   #compression = 1;
+  /** The bytes of this side's handshake, and of the peer's interest before its first PONG. */
+  #handshakeBytes = 0;
+  #interestBytes = 0;
+  /** So many of the next PONGs have waited for the login or a long interest, and measure nothing. */
+  #delayedPongs = 0;
 
   /** The bytes sent but not yet acknowledged by a PONG. */
   get inFlight(): number {
@@ -170,6 +177,19 @@ export class SendWindow {
     if (bytes > 0) this.bytes = clamp(Math.ceil(fitting), MIN_BYTES, START_BYTES);
   }
 
+  /** The handshake is complete. */
+  registered(): void {
+    this.#handshakeBytes = this.inFlight;
+    this.#delayedPongs = this.#probes.length;
+  }
+
+  /** Records a line of the peer's interest. */
+  interestArrived(bytes: number): void {
+    if (this.answered > 0) return;
+    this.#interestBytes += bytes;
+    if (this.#interestBytes >= MIN_BYTES) this.#delayedPongs = this.#probes.length;
+  }
+
   /** Records the total bytes on the wire after a write. */
   wrote(total: number, now: Millis): void {
     if (this.#wireSent - this.#wireAcknowledged < PROBE_BYTES) this.#writtenSince = now;
@@ -190,12 +210,22 @@ export class SendWindow {
     this.#sent += bytes;
   }
 
-  /** How many bytes may be sent now. `received` is the total input of the link. */
-  room(now: Millis, received: number): number {
+  /**
+   * How many bytes may be sent now. `received` is the total input of the link.
+   *
+   * The peer's first PONG follows its interest, so that interest opens the window in its place: if
+   * the PONG is late, or if this side holds its own PONGs and both would wait for each other.
+   */
+  room(now: Millis, received: number, holdsPongs = false): number {
     const oldest = this.#probes[0];
     if (this.#isRemeasuring) return 0;
-    if (oldest !== undefined && now - oldest.at > this.#timeout(oldest)) {
-      if (this.#isBlind(oldest, received)) return Number.POSITIVE_INFINITY;
+    const isLate = oldest !== undefined && now - oldest.at > this.#timeout(oldest);
+    if (isLate && this.#isBlind(oldest, received)) return Number.POSITIVE_INFINITY;
+    if (this.answered === 0 && (holdsPongs || (isLate && this.#delayedPongs > 0))) {
+      const credit = this.#handshakeBytes + INTEREST_CREDIT * this.#interestBytes;
+      return this.bytes + credit - this.inFlight;
+    }
+    if (isLate) {
       // The link has slowed down. Send nothing until the next PONG measures the new rate.
       this.#limited = true;
       return 0;
@@ -266,6 +296,12 @@ export class SendWindow {
     this.confirmedMsgs = probe.messages;
     this.answered++;
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
+    if (this.#delayedPongs > 0) {
+      this.#delayedPongs--;
+      this.#wireAcknowledged = Math.max(this.#wireAcknowledged, probe.wireOffset);
+      this.#updateIdleRtt(time, false);
+      return time;
+    }
     const isIdle = probe.flight + received - probe.received < MIN_BYTES;
     this.#measure(probe, now, time, isIdle);
     this.#updateIdleRtt(time, isIdle);

@@ -6,7 +6,7 @@
  *
  * These may overtake waiting messages:
  * - PONG, which acknowledges input and so does not depend on our output. A spoke closes the link if
- *   its PONG is late (nats-server #7615).
+ *   its PONG is late (nats-server #7615). It waits only for the link's `InitialInterest`.
  * - PING, which measures what was written before it.
  * - LS+, LS-, INFO and -ERR. Interest must precede the messages that depend on it, but need not
  *   follow any. These lines keep their order, so one stays behind messages only while an older one
@@ -231,10 +231,9 @@ function flushParts({ outlet }: OutputHost, link: Link): void {
 /** Writes as much as the send window allows. */
 function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (output.pongs > 0) sendPongs(engine, link, output);
-  const { window } = output;
   // A paused link's PONGs are not read, so its window is ignored.
   const isPaced = link.isRegistered && !link.stalled;
-  const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
+  const room = isPaced ? output.room(link, engine.now) : Number.POSITIVE_INFINITY;
   if (output.overflows !== null) admitLive(engine, link, output, room === Number.POSITIVE_INFINITY);
   if (link.queued === 0 && lingers(engine, link, output, room))
     return watchWrite(engine, link, false);
@@ -244,6 +243,8 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
     if (waiting <= room) handOverAll(engine, link, output, true);
     else handOverParts(engine, link, output, room);
     if (link.queued === 0) link.lastDrain = engine.now;
+    // That may have been the last of the interest.
+    if (output.pongs > 0) sendPongs(engine, link, output);
   }
   const left = output.waiting(link);
   output.isHeld = left > 0;
@@ -318,6 +319,7 @@ function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room:
  * sooner.
  */
 function sendPongs(engine: OutputHost, link: Link, output: PacedOutput): void {
+  if (output.initialInterest.holdsPongs()) return;
   while (output.pongs > 0 && link.queued === 0) {
     const pongs = PONGS.subarray(0, output.pongs * PONG_BYTES);
     output.pongs -= pongs.length / PONG_BYTES;
@@ -333,7 +335,7 @@ function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean
 /** Returns whether a PING is due, and if so records it as sent. */
 function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
   const { window } = output;
-  if (!link.isRegistered) return false;
+  if (!link.isRegistered && !output.pingWanted) return false;
   const isAcked =
     output.defaultLinger.hasReadingBefore(output.handedOver) || feedsStream(link, engine.now);
   if (!window.wantsProbe(engine.now, held, 0, isAcked) && !output.pingWanted) return false;

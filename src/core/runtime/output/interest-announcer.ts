@@ -60,6 +60,7 @@ export class Announcer {
    * that it causes no request whose reply the peer would drop.
    */
   open(link: Link): void {
+    link.paced?.initialInterest.began();
     link.account.interest.open(link, link.account.sublist);
     this.#announceSome(link, KEYS_AT_ONCE);
     if (this.#opening.has(link)) this.#engine.scheduler.deferredInput.hold(link, this);
@@ -102,6 +103,7 @@ export class Announcer {
     }
     if ((link.leaf?.unannounced ?? null) === null) {
       this.#opening.delete(link);
+      link.paced?.initialInterest.queued();
       engine.scheduler.deferredInput.release(link, this);
     } else {
       this.#opening.add(link);

@@ -269,3 +269,15 @@ test("reading resumes when a member's time slice ends during its handshake", () 
   engine.receive(route.id, Buffer.from(hello.slice(cut)), 1_000_000);
   equal(route.state, "active");
 });
+
+test("a member's PING is answered after the whole initial interest", () => {
+  const mesh = new Mesh();
+  const member = mesh.member("S1");
+  member.client(Array.from({ length: 20_000 }, (_, n) => `SUB orders.${n} ${n}\r\n`).join(""));
+  for (let i = 0; i < 100; i++) mesh.wait(1);
+  const route = accept(member);
+  member.feed(route, `${HELLO}PING\r\n`);
+  for (let i = 0; i < 100; i++) mesh.wait(1);
+  const [before = "", after] = member.sentTo(route).split("PONG\r\n");
+  deepEqual([before.split("RS+ $G orders.").length - 1, after], [20_000, ""]);
+});

@@ -226,7 +226,7 @@ export class LinkShaper implements Shaper {
   /** The window's room. It is infinite while the peer's PONGs are not read or prove nothing. */
   get #windowRoom(): number {
     const link = this.#link;
-    return link.stalled ? Infinity : this.#output.window.room(this.#engine.now, link.inBytes);
+    return link.stalled ? Infinity : this.#output.room(link, this.#engine.now);
   }
 
   /** Wakes the link at the next time that its output waits for. */
@@ -284,6 +284,7 @@ export class LinkShaper implements Shaper {
       const budget = lane.bytes <= FREE_CONTROL_BYTES || this.#mayWrite() ? FREE_CONTROL_BYTES : 0;
       lane.moveTo(this.#block, budget, new FrameWalk());
     }
+    if (output.initialInterest.holdsPongs()) return;
     for (; output.pongs > 0; output.pongs--) this.#block.append(PONG, 0, PONG.bytes.length);
   }
 

@@ -1,0 +1,125 @@
+/** The order of a link's first PONG and its initial interest, against scripted peers. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { Link } from "../../../src/core/index.ts";
+import { PLACE, Rig } from "../rig.ts";
+
+const SUBJECTS = 3000;
+const [FROND, NATS_SERVER] = ["node22.0.0", "go1.25.0"];
+const CONNECT = 'CONNECT {"name":"L","headers":true,"protocol":1}\r\n';
+const count = (text: string, word: string): number => text.split(word).length - 1;
+
+function busyServer(): Rig {
+  const rig = new Rig({ leaf: { compression: "s2_auto" } });
+  rig.client(
+    Array.from({ length: SUBJECTS }, (_, n) => `SUB orders.region.${n} ${n}\r\n`).join(""),
+  );
+  pass(rig, 10);
+  return rig;
+}
+
+function pass(rig: Rig, time: number): void {
+  for (let left = time; left > 0; left--) {
+    rig.engine.advance(++rig.now);
+    rig.takeTurns();
+  }
+}
+
+/** `go` names the peer's kind, as the negotiation of compression does. */
+function accept(rig: Rig, go: string | null, rest: string): Link {
+  const link = rig.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, rig.now);
+  if (go !== null) rig.send(link, `INFO {"go":"${go}","compression":"off"}\r\n`);
+  rig.send(link, CONNECT + rest);
+  pass(rig, 10);
+  return link;
+}
+
+function dial(rig: Rig, hub: object, awaitsInterest = true): Link {
+  const link = rig.remote({ awaitsInterest });
+  const info = { server_id: "HUB", client_id: 1, info_on_connect: true, ...hub };
+  rig.send(link, `INFO ${JSON.stringify(info)}\r\n`);
+  return link;
+}
+
+/** Answers the link's PINGs until it has sent a PONG. Returns what preceded that. */
+function beforePong(rig: Rig, link: Link): string {
+  for (let answered = 0; !rig.textOf(link.id).includes("PONG"); answered++) {
+    ok(answered < count(rig.textOf(link.id), "PING"), "the link waits for nothing");
+    rig.send(link, "PONG\r\n");
+  }
+  return rig.textOf(link.id).split("PONG")[0] ?? "";
+}
+
+for (const [name, go, rest] of [
+  ["a Frond", FROND, "PING\r\n"],
+  ["an unknown peer that asks with its login", null, "PING\r\n"],
+  ["an unknown peer that asks with its interest", null, "LS+ a\r\nPING\r\nPING\r\n"],
+] as const) {
+  test(`a hub answers ${name} after its whole interest`, () => {
+    const rig = busyServer();
+    const link = accept(rig, go, rest);
+    equal(count(beforePong(rig, link), "LS+ orders."), SUBJECTS);
+    equal(count(rig.textOf(link.id), "PONG"), count(rest, "PING"));
+  });
+}
+
+test("a leaf answers a Frond hub after its whole interest", () => {
+  const rig = busyServer();
+  const link = dial(rig, { go: FROND }, false);
+  rig.send(link, 'INFO {"connect_info":true}\r\nLS+ a\r\nPING\r\n');
+  pass(rig, 10);
+  equal(count(beforePong(rig, link), "LS+ orders."), SUBJECTS);
+});
+
+for (const go of [NATS_SERVER, null]) {
+  test(`a nats-server's keepalive is answered during a long interest, with go ${go}`, () => {
+    const rig = busyServer();
+    const link = accept(rig, go, "LS+ $LDS.x\r\n");
+    pass(rig, 1000);
+    rig.send(link, "PING\r\n");
+    const text = rig.textOf(link.id);
+    deepEqual([count(text, "PONG"), count(text, "LS+ orders.") < SUBJECTS], [1, true]);
+  });
+}
+
+test("the first PONG and later ones overtake the messages behind the interest", () => {
+  const rig = busyServer();
+  const link = accept(rig, FROND, "LS+ a\r\nPING\r\n");
+  const publisher = rig.client(`PUB a 1000\r\n${"x".repeat(1000)}\r\n`.repeat(2000));
+  rig.send(publisher, "SUB late 1\r\n");
+  pass(rig, 10);
+  equal(count(beforePong(rig, link), "LS+ orders."), SUBJECTS);
+  rig.send(link, "PING\r\n");
+  const text = rig.textOf(link.id);
+  deepEqual([count(text, "PONG"), count(text, "LMSG a") < 500], [2, true]);
+});
+
+test("a spool's PING goes with CONNECT, except to a Frond hub that could answer it too early", () => {
+  const sent = (hub: object, awaitsInterest?: boolean): string => {
+    const rig = new Rig();
+    return rig.textOf(dial(rig, hub, awaitsInterest).id).replace(/ \{.*\}/, "");
+  };
+  equal(sent({ go: NATS_SERVER }), "CONNECT\r\nPING\r\n");
+  equal(sent({ go: FROND, interest_first: true }), "CONNECT\r\nPING\r\n");
+  equal(sent({ go: FROND }), "CONNECT\r\n");
+  equal(sent({ go: NATS_SERVER }, false), "CONNECT\r\n");
+});
+
+test("CONNECT and its PING are one write, and a refusal keeps its cause", () => {
+  const writes: string[] = [];
+  const writev = (_: number, frames: readonly Uint8Array[]): number => {
+    writes.push(Buffer.concat(frames).toString());
+    return 0;
+  };
+  const leaf = new Rig({}, { writev, write: (id, frame) => writev(id, [frame]) });
+  const link = dial(leaf, { go: NATS_SERVER });
+  equal(writes.length, 1);
+  const hub = new Rig({}, {}, { edge: { account: "$G" } });
+  const accepted = hub.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, hub.now);
+  match(hub.textOf(accepted.id), /"interest_first":true/);
+  hub.written.clear();
+  hub.send(accepted, writes.join(""));
+  equal(hub.textOf(accepted.id), "-ERR 'Authorization Violation'\r\n");
+  leaf.send(link, hub.textOf(accepted.id));
+  equal(link.leaf?.lastError, "Authorization Violation");
+});
