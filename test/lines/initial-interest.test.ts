@@ -71,3 +71,14 @@ test("a returning device's first reading follows the hub's answer to its login",
   const time = (site.seen.arrivals.get(number) ?? Infinity) - connectedAt;
   equal(Math.round((10 * time) / roundTrip) / 10, 0.5);
 });
+
+test("a backlog is compressed from its start on a long line, and not on a local one", async (t) => {
+  const modes: unknown[] = [];
+  for (const roundTrip of [2, 80]) {
+    const site = await Site.start(t, { up: 100_000, roundTrip, stream: null });
+    site.publish();
+    await site.timeUntil("a reading", () => site.seen.count > 0, MINUTE);
+    modes.push(site.remote.link?.leaf?.compression);
+  }
+  deepEqual(modes, ["s2_uncompressed", "s2_better"]);
+});

@@ -70,6 +70,8 @@ import { LinkShaper } from "../../runtime/output/shaping/link-shaper.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
 
 const LOOP_DELAY = 30_000;
+/** A longer round trip in the handshake comes from the line, and not from the servers' work. */
+const HANDSHAKE_WORK = 50;
 const PONG_BYTES = 6;
 /** `LS+ ` and the line end. */
 const LINE_BYTES = 6;
@@ -340,9 +342,13 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const { shaper, window } = link.paced as PacedOutput;
     const lingers = leaf.peerLingers || (shaper !== null && shaper.linger > 0);
     // Before the first keepalive, round trips include the work of the handshake.
-    if (!lingers && (link.pingSent === 0 || window.answered === 0)) return;
+    const isEarly = link.pingSent === 0 || window.answered === 0;
+    const rtt = isEarly ? Math.min(window.idleRtt, window.line.roundTrip) : window.idleRtt;
+    // A spool's backlog starts with the first PONG, and a long line should not carry it uncompressed.
+    const isLong = leaf.remote?.awaitsInterest === true && rtt > HANDSHAKE_WORK;
+    if (!lingers && isEarly && !isLong) return;
     // The time that a PING spends behind a burst must not slow a fast link down further.
-    const mode = lingers ? "s2_best" : levelForRtt(window.idleRtt, thresholds);
+    const mode = lingers ? "s2_best" : levelForRtt(rtt, thresholds);
     if (mode === leaf.compression) return;
     leaf.agreedCompression = mode;
     engine.outlet.compress(link.id, "write", mode);

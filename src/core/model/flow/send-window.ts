@@ -401,6 +401,7 @@ export class SendWindow {
     } else if (this.#limited) {
       const doubled = this.#isStarting ? 2 * probe.flight : 0;
       this.bytes = Math.max(
+        least,
         this.bytes,
         Math.min(2 * this.bytes, Math.max(rate * allowed, doubled)),
       );
