@@ -49,6 +49,18 @@ export const TOPICS = {
       "spool or sourcing, backlog with linger 1s and batch true: time to send",
     ),
   ],
+  limited: [
+    figure("Time to send 50,000 readings", "spool or sourcing, 50,000 at 2 Mbit/s: time to send"),
+    figure(
+      "The same after an outage of 20 s",
+      "spool or sourcing, 50,000 at 2 Mbit/s after 20 s: time to send",
+    ),
+    figure(
+      "The same with the wait for a dial",
+      "spool or sourcing, 50,000 at 2 Mbit/s after 20 s, with the wait for a dial: time to send",
+    ),
+  ],
+  syncing: [figure("Written for a reading", "both hubs sync, 20 devices: written for a reading")],
   "full-hub": [
     ...[
       ["Peak memory while storing 5 million readings", "peak memory"],
@@ -278,6 +290,14 @@ export const HEADLINES = [
     "Sending that backlog with `batch` and `linger: 1s`",
     "spool or sourcing, backlog with linger 1s and batch true: time to send",
   ),
+  figure(
+    "Sending 50,000 readings at 2 Mbit/s",
+    "spool or sourcing, 50,000 at 2 Mbit/s: time to send",
+  ),
+  figure(
+    "Sending those after an outage of 20 s",
+    "spool or sourcing, 50,000 at 2 Mbit/s after 20 s: time to send",
+  ),
   figure("Leaf's CPU time per reading in a backlog", "spool or sourcing, backlog of 200,000: CPU"),
   figure(
     "That CPU time with `batch` and `linger: 1s`",
@@ -289,6 +309,10 @@ export const HEADLINES = [
   figure(
     "Hub's disk writes per reading, 200 devices",
     "running hub, 200 devices: written for a reading",
+  ),
+  figure(
+    "Those writes when both hubs sync, 20 devices",
+    "both hubs sync, 20 devices: written for a reading",
   ),
 ];
 

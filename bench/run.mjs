@@ -5,11 +5,11 @@
  * sides of a row follow each other, with fresh servers and a fresh load generator, and the first side alternates.
  * With `--against`, the rows that measure CPU time run both sides at once on one core instead.
  *
- *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--side frond|nats-server] [--node PATH]
+ *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--skip NAME,…] [--side frond|nats-server] [--node PATH]
  *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--all] [--record] [--list]
  *
  * Without `--all` or `--only`, it runs the rows that the docs show.
- * `--only` takes parts of row names; a part that is a whole name means that row alone. `--quick` is a smoke
+ * `--only` and `--skip` take parts of row names; a part that is a whole name means that row alone. `--quick` is a smoke
  * test: one short round of all rows. The exit code tells whether everything ran, not whether the targets were met; with
  * `--against` also whether nothing got slower.
  */
@@ -24,7 +24,7 @@ import { newestNode } from "../scripts/newest-node.mjs";
 import { CORES } from "./lib/cores.mjs";
 import { generate } from "./lib/generator.mjs";
 import { stealMeter } from "./lib/processes.mjs";
-import { asText, machine, RECORDED } from "./lib/report.mjs";
+import { asText, machine, RECORDED, withEarlierRows } from "./lib/report.mjs";
 import { commitSide, frondSide, natsSide, startServer } from "./lib/servers.mjs";
 import { compare, compareCommits, isCpuTime, isWallTime, summarize } from "./lib/statistics.mjs";
 import { Turns } from "./lib/turns.mjs";
@@ -42,7 +42,7 @@ import { FIGURES, HEADLINES } from "./published.mjs";
 const MEASURE_TIMEOUT_MS = 300_000;
 /** The smoke test runs the other side only where that takes code of its own. */
 const SMOKE_FIGURES = FIGURES.filter(
-  ({ line, mosquitto }) => mosquitto ?? /^executable|sourcing, 500/.test(line),
+  ({ line, mosquitto }) => mosquitto ?? /^executable|^both hubs|sourcing, 500/.test(line),
 );
 const STAGGER_MS = 700;
 const QUICK = { seconds: 0.15, warmupSeconds: 0.1 };
@@ -52,6 +52,7 @@ const { values: options } = parseArgs({
   options: {
     rounds: { type: "string", default: "5" },
     only: { type: "string" },
+    skip: { type: "string" },
     side: { type: "string" },
     against: { type: "string" },
     node: { type: "string" },
@@ -96,37 +97,37 @@ function checkRecordable() {
     throw new Error("--record needs at least three rounds of Frond beside nats-server");
 }
 
-/**
- * A run with `--only` replaces its rows in the record and keeps the others. The docs describe the
- * record with one sentence, so rows from another version or machine are dropped.
- * @param {Report} report
- */
+/** A run with `--only` or `--skip` replaces its rows in the record, and keeps the others. @param {Report} report */
 function record(report) {
-  /** @type {Report} */
-  const earlier = JSON.parse(readFileSync(RECORDED, "utf8"));
-  const setUp = /** @type {const} */ (["frond", "other", "machine", "rounds"]);
-  const isPiece = options.only !== undefined && setUp.every((key) => earlier[key] === report[key]);
-  const known = isPiece ? [...report.rows, ...earlier.rows] : report.rows;
-  const kept = rows.flatMap(({ name }) => known.find(({ row }) => row === name) ?? []);
-  const steal = Math.max(report.steal ?? 0, (isPiece && earlier.steal) || 0);
-  writeFileSync(RECORDED, `${JSON.stringify({ ...report, steal, rows: kept })}\n`);
+  const isPiece = (options.only ?? options.skip) !== undefined;
+  const names = rows.map(({ name }) => name);
+  const whole = isPiece
+    ? withEarlierRows(report, JSON.parse(readFileSync(RECORDED, "utf8")), names)
+    : report;
+  writeFileSync(RECORDED, `${JSON.stringify(whole)}\n`);
   for (const row of rows)
-    if (isPublished(row) && !kept.some((result) => result.row === row.name))
+    if (isPublished(row) && !whole.rows.some((result) => result.row === row.name))
       console.log(`The record still lacks "${row.name}".`);
+}
+
+/** @param {string} list parts of row names @returns {Row[]} */
+function rowsNamed(list) {
+  return list.split(/,(?! )(?!\d{3})/).flatMap((text) => {
+    const part = text.trim();
+    const whole = rows.filter(({ name }) => name === part);
+    const named = whole.length > 0 ? whole : rows.filter(({ name }) => name.includes(part));
+    if (named.length === 0) throw new Error(`no row's name holds ${part}`);
+    return named;
+  });
 }
 
 /** @returns {Row[]} */
 function chosenRows() {
-  if (options.only === undefined)
-    return options.all || options.quick ? rows : rows.filter((row) => isPublished(row));
-  const parts = options.only.split(/,(?! )(?!\d{3})/).map((part) => part.trim());
-  const chosen = rows.filter(({ name }) =>
-    parts.some((part) =>
-      rows.some((row) => row.name === part) ? name === part : name.includes(part),
-    ),
-  );
-  if (chosen.length === 0) throw new Error(`no row's name holds ${parts.join(" or ")}`);
-  return chosen;
+  const { only, skip, all, quick } = options;
+  const usual = all || quick ? rows : rows.filter((row) => isPublished(row));
+  const wanted = only === undefined ? usual : rowsNamed(only);
+  const skipped = skip === undefined ? [] : rowsNamed(skip);
+  return rows.filter((row) => wanted.includes(row) && !skipped.includes(row));
 }
 
 /**

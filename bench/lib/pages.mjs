@@ -15,14 +15,27 @@ const HOURS_A_YEAR = 365 * 24;
 const run = JSON.parse(readFileSync(RECORDED, "utf8"));
 const lines = run.rows.flatMap((row) => row.lines);
 
-/** @param {Line["frond"]} side */
-const hasAllRounds = (side) => side === null || side.rounds.length === run.rounds;
+/** The set-up of a line that an earlier run measured. @param {string} label */
+const earlierOf = (label) =>
+  run.rows.find((row) => row.lines.some((line) => line.label === label))?.earlier;
+
+/** @param {Line} line */
+const hasAllRounds = ({ label, frond, other }) =>
+  [frond, other].every(
+    (side) => side === null || side.rounds.length === (earlierOf(label) ?? run).rounds,
+  );
+
+/** A line of an earlier run names its release. @param {string} title @param {string} label */
+function titled(title, label) {
+  const release = earlierOf(label)?.frond.split(" ")[0];
+  return release === undefined ? title : `${title} (${release})`;
+}
 
 /** @param {string} label */
 function lineOf(label) {
   const line = lines.find((one) => one.label === label);
   if (line === undefined) throw new Error(`the recorded run has no line "${label}"`);
-  if (line.frond === null || !hasAllRounds(line.frond) || !hasAllRounds(line.other))
+  if (line.frond === null || !hasAllRounds(line))
     throw new Error(`the recorded line "${label}" lacks rounds`);
   return line;
 }
@@ -66,7 +79,7 @@ function cells(figures, show = withRange) {
     const [line, cpu] = [lineOf(label), cpuLineOf(figure)];
     const { frond, other, unit } = line;
     return [
-      title,
+      titled(title, label),
       show(frond, unit),
       ...(label === mosquitto ? ["-", ""] : [show(other, unit), ratioOf(line)]),
       cpu
@@ -91,10 +104,23 @@ function cells(figures, show = withRange) {
   return [head, ...rows].map((row) => row.filter((_, i) => isUsed[i]));
 }
 
+/** Says where the rows that name a release come from, or is empty. */
+function earlierText() {
+  const runs = run.rows
+    .flatMap(({ earlier }) => earlier ?? [])
+    .map(({ frond, other, machine, rounds, date }) => {
+      const place = machine === run.machine ? "" : ` on ${machine}`;
+      return `Frond ${frond} and nats-server ${other}${place}, ${rounds} rounds on ${date}`;
+    });
+  if (runs.length === 0) return "";
+  return ` A row that names a release is from an earlier run: ${[...new Set(runs)].join("; ")}.`;
+}
+
+const earlierRuns = earlierText();
 export const overlapText =
   "† marks a ratio whose two ranges overlap, so the run shows no difference there.";
-export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better. ${overlapText}`;
-export const releasesText = `The run measured Frond ${run.frond} and nats-server ${run.other}.`;
+export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better. ${overlapText}${earlierRuns}`;
+export const releasesText = `The run measured Frond ${run.frond} and nats-server ${run.other}.${earlierRuns}`;
 export const conditionsText = [
   `The run is from ${run.date}.`,
   run.steal
@@ -109,7 +135,12 @@ export const headlineCells = [
   ["Work", "Frond", "nats-server", "Ratio"],
   ...headlines.map(({ title, line: label }) => {
     const line = lineOf(label);
-    return [title, median(line.frond, line.unit), median(line.other, line.unit), ratioOf(line)];
+    return [
+      titled(title, label),
+      median(line.frond, line.unit),
+      median(line.other, line.unit),
+      ratioOf(line),
+    ];
   }),
 ];
 export const slowLinkCells = cells(SLOW_LINKS, median);
@@ -121,9 +152,7 @@ export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
 export const allCells = [
   ["Work", "Frond", "Peer", "Peer's figure", "Ratio", "Target"],
   ...lines.map((line) => [
-    hasAllRounds(line.frond) && hasAllRounds(line.other)
-      ? line.label
-      : `${line.label} (fewer rounds)`,
+    titled(hasAllRounds(line) ? line.label : `${line.label} (fewer rounds)`, line.label),
     withRange(line.frond, line.unit),
     line.other ? (line.label.includes("against mosquitto") ? "mosquitto" : "nats-server") : "",
     withRange(line.other, line.unit),
@@ -135,7 +164,10 @@ export const allCells = [
 /** A bar for each headline ratio. The scale is logarithmic, so 2x and 0.5x have the same length. */
 export function chart() {
   const [middle, reach, top, step] = [530, 170, 40, 28];
-  const shown = headlines.map(({ title, line }) => ({ title: title.replaceAll("`", ""), line }));
+  const shown = headlines.map(({ title, line }) => ({
+    title: titled(title, line).replaceAll("`", ""),
+    line,
+  }));
   const logs = shown.map(({ line }) => Math.log(Number(lineOf(line).ratio)));
   if (!logs.every(Number.isFinite)) throw new Error("a headline figure has no ratio");
   const scale = reach / Math.max(...logs.map(Math.abs));

@@ -4,7 +4,10 @@ import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 /**
  * @typedef {import("./statistics.mjs").Line} Line
  * @typedef {import("./statistics.mjs").Summary} Summary
- * @typedef {{ row: string, lines: Line[], details: Record<string, Record<string, number>>, errors: string[] }} RowResult
+ * @typedef {{ row: string, lines: Line[], details: Record<string, Record<string, number>>, errors: string[],
+ *   earlier?: SetUp }} RowResult
+ *   `earlier`: the run that measured the row, if its set-up was not that of the report
+ * @typedef {Pick<Report, "date" | "machine" | "frond" | "other" | "rounds">} SetUp
  * @typedef {{ date: string, machine: string, frond: string, otherName: string, other: string,
  *   generatorNode: string, rounds: number, steal: number | null, rows: RowResult[] }} Report
  *   `otherName`: what Frond is compared with, `nats-server` or `before`
@@ -12,6 +15,29 @@ import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 
 /** The run that the manual shows. */
 export const RECORDED = new URL("../results/run.json", import.meta.url);
+
+const SET_UP = /** @type {const} */ (["frond", "other", "machine", "rounds"]);
+
+/**
+ * Adds the rows of the record that a run did not measure. Each keeps the set-up that measured it.
+ * @param {Report} report @param {Report} record @param {string[]} names the rows that exist, in order
+ * @returns {Report}
+ */
+export function withEarlierRows(report, record, names) {
+  const isCurrent = (/** @type {SetUp} */ setUp) =>
+    SET_UP.every((key) => setUp[key] === report[key]);
+  const { date, frond, other, rounds } = record;
+  const ofRecord = { date, machine: record.machine, frond, other, rounds };
+  const kept = record.rows.map(({ earlier = ofRecord, ...row }) =>
+    isCurrent(earlier) ? row : { ...row, earlier },
+  );
+  const known = [...report.rows, ...kept];
+  return {
+    ...report,
+    steal: Math.max(report.steal ?? 0, (isCurrent(record) && record.steal) || 0),
+    rows: names.flatMap((name) => known.find(({ row }) => row === name) ?? []),
+  };
+}
 
 /**
  * @param {string} other

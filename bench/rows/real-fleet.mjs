@@ -9,8 +9,9 @@ import { mountLoopDevice } from "../lib/loop-device.mjs";
 import { freePort, startServer } from "../lib/servers.mjs";
 
 const FROND = fileURLToPath(new URL("../../dist/bin/frond.js", import.meta.url));
-const [QUICK, SMALL, STEADY, LARGE] = [4, 100, 200, 1000];
+const [QUICK, FEW, SMALL, STEADY, LARGE] = [4, 20, 100, 200, 1000];
 const DISK_BYTES = 2 ** 32;
+const SYNC_INTERVAL = /\bsync_interval: \w+/;
 
 /** Each side's latest cost of a login in the small fleet, whose row runs first. @type {Map<string, number>} */
 const smallLoginMs = new Map();
@@ -18,8 +19,9 @@ const smallLoginMs = new Map();
 /**
  * @param {import("./row.mjs").Context} context @param {number} devices @param {string} dir
  * @param {{ folder: string, device: string }} [disk] With a disk of its own, the hub gets the steady load.
+ * @param {boolean} [bothSync] A nats-server also syncs before it answers, as the generated Frond hub does.
  */
-async function measure({ side, load, quick }, devices, dir, disk) {
+async function measure({ side, load, quick }, devices, dir, disk, bothSync = false) {
   const hubDir = join(disk?.folder ?? dir, "hub");
   const env = { HOME: dir, XDG_CONFIG_HOME: dir, NATS_TIMEOUT: "60s" };
   const fleet = (/** @type {string[]} */ ...args) =>
@@ -28,16 +30,18 @@ async function measure({ side, load, quick }, devices, dir, disk) {
   const ports = [`--port=${port}`, `--leaf-port=${leafPort}`, `--monitor-port=${monitorPort}`];
   await fleet("create", "acme", "--hub=localhost", ...ports);
   await fleet("install", "acme/hubs/localhost.tar", `--dir=${hubDir}`);
-  const config = readFileSync(join(hubDir, "server.conf"), "utf8").replaceAll(
-    "0.0.0.0",
-    "127.0.0.1",
-  );
+  let config = readFileSync(join(hubDir, "server.conf"), "utf8").replaceAll("0.0.0.0", "127.0.0.1");
+  if (bothSync && side.name === "nats-server") {
+    if (!SYNC_INTERVAL.test(config)) throw new Error("the hub's file sets no sync_interval");
+    config = config.replace(SYNC_INTERVAL, "sync_interval: always");
+  }
   const hub = await startServer(side, config, { port, dir: hubDir });
   try {
     const names = Array.from({ length: devices }, (_, i) => `pump-${i}`);
     await fleet("issue", "acme", ...names);
     const job = { dir, names, leafPort, pid: hub.pid, isQuick: quick, device: disk?.device };
-    return await load(disk ? "real-fleet/steady" : "real-fleet/phases", job);
+    if (disk === undefined) return await load("real-fleet/phases", job);
+    return await load("real-fleet/steady", { ...job, countsOnlyWrites: bothSync });
   } finally {
     await hub.stop();
   }
@@ -88,6 +92,19 @@ function realFleet(devices) {
   };
 }
 
+/** @param {import("./row.mjs").Context} context @param {number} devices */
+async function measureOnDisk(context, devices, bothSync = false) {
+  const disk = await mountLoopDevice(DISK_BYTES);
+  if (disk instanceof Error) return context.skip(disk.message);
+  const dir = mkdtempSync(join(tmpdir(), "frond-bench-devices-"));
+  try {
+    return await measure(context, context.quick ? QUICK : devices, dir, disk, bothSync);
+  } finally {
+    disk.remove();
+    rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
 const RUNNING = `running hub, ${STEADY} devices`;
 
 /** @type {import("./row.mjs").Row} */
@@ -100,17 +117,19 @@ const runningCost = {
     bytes: { label: `${RUNNING}: written for a reading`, unit: "B", better: "lower", below: 800 },
     writes: { label: `${RUNNING}: disk writes a second`, unit: "writes", better: "lower" },
   },
-  run: async (context) => {
-    const disk = await mountLoopDevice(DISK_BYTES);
-    if (disk instanceof Error) return context.skip(disk.message);
-    const dir = mkdtempSync(join(tmpdir(), "frond-bench-devices-"));
-    try {
-      return await measure(context, context.quick ? QUICK : STEADY, dir, disk);
-    } finally {
-      disk.remove();
-      rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
-    }
-  },
+  run: (context) => measureOnDisk(context, STEADY),
 };
 
-export const realFleetRows = [realFleet(SMALL), realFleet(LARGE), runningCost];
+const SYNCING = `both hubs sync, ${FEW} devices`;
+
+/** @type {import("./row.mjs").Row} */
+const syncingCost = {
+  name: SYNCING,
+  sidesTogether: true,
+  metrics: {
+    bytes: { label: `${SYNCING}: written for a reading`, unit: "B", better: "lower", atLeast: 1 },
+  },
+  run: (context) => measureOnDisk(context, FEW, true),
+};
+
+export const realFleetRows = [realFleet(SMALL), realFleet(LARGE), runningCost, syncingCost];

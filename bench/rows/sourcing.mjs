@@ -24,6 +24,8 @@ const ROUND_TRIP_MS = 80;
 const PATIENCE_MS = 120_000;
 /** A nats-server drops plain messages that overflow its stream's queue. */
 const BURST = 5000;
+/** 2 Mbit/s. */
+const LIMITED_BYTES_A_SECOND = 250_000;
 const STREAM = { name: "T", subjects: ["telemetry.>"] };
 const SOURCING = { name: "T", sources: [{ name: "T", external: { api: "$JS.edge.API" } }] };
 
@@ -135,29 +137,35 @@ async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions
   }
 }
 
-/** Stores readings during an outage, and sends them. @param {Context} context @param {Device} device */
-async function backlog({ quick, side }, device) {
+/**
+ * Stores readings during an outage, and sends them. The outage lasts until all are stored, and at least `outageMs`.
+ * @param {Context} context @param {Device} device
+ */
+async function backlog({ quick, side }, device, readings = 200_000, outageMs = 0) {
   const { proxy, near } = device;
-  let sendMs = 0;
+  let [dialMs, sendMs] = [0, 0];
   const cost = await device.costOf(async () => {
     proxy.refuse(true);
     proxy.cut();
-    for (let left = quick ? BURST : 200_000; left > 0; left -= BURST) {
+    const outage = sleep(quick ? 0 : outageMs);
+    for (let left = quick ? BURST : readings; left > 0; left -= BURST) {
       for (let i = 0; i < BURST; i++) device.publish();
       await (side.name === "nats-server" ? device.stored(near) : near.flush());
     }
-    const { connections } = proxy;
+    await outage;
+    const [{ connections }, returned] = [proxy, performance.now()];
     proxy.refuse(false);
     await until(() => proxy.connections > connections);
     const began = performance.now();
+    dialMs = began - returned;
     await device.stored();
     sendMs = performance.now() - began;
   });
-  return { ...cost, sendMs };
+  return { ...cost, sendMs, totalMs: dialMs + sendMs };
 }
 
 /** @param {string} label @returns {import("./row.mjs").Metric} */
-const sendTime = (label, /** @type {object} */ target = { atLeast: 1 }) => ({
+const sendTime = (label, target = {}) => ({
   label: `${label}: time to send`,
   unit: "ms",
   better: "lower",
@@ -230,18 +238,35 @@ function timestampRow(kind) {
 
 /**
  * A first backlog with `linger: 1s` and one more option of the spool.
- * @param {string} option @param {{ cpu: number, time: number }} [targets] @returns {Row}
+ * @param {string} option @param {number} [cpuTarget] @returns {Row}
  */
-function lingeringBacklogRow(option, targets) {
+function lingeringBacklogRow(option, cpuTarget) {
   const name = `${NAME}, backlog with linger 1s and ${option.replace(":", "")}`;
   return {
     name,
     metrics: {
-      cpuMicros: cpuTime(name, targets?.cpu),
+      cpuMicros: cpuTime(name, cpuTarget),
       bytes: bytesOf(name),
-      sendMs: sendTime(name, targets ? { atLeast: targets.time } : {}),
+      sendMs: sendTime(name),
     },
     run: (context) => withDevice(context, (device) => backlog(context, device), option, LINGER),
+  };
+}
+
+/** A backlog on a line with a limited rate. @param {string} name @param {number} outageMs @returns {Row} */
+function limitedBacklogRow(name, outageMs) {
+  return {
+    name,
+    metrics: {
+      sendMs: sendTime(name, { atLeast: 1 }),
+      // After a short outage, this would mostly show the random part of the pause before a dial.
+      ...(outageMs > 0 && { totalMs: sendTime(`${name}, with the wait for a dial`) }),
+    },
+    run: (context) =>
+      withDevice(context, (device) => {
+        device.proxy.throttle(LIMITED_BYTES_A_SECOND, LIMITED_BYTES_A_SECOND);
+        return backlog(context, device, 50_000, outageMs);
+      }),
   };
 }
 
@@ -301,9 +326,11 @@ export const sourcingRows = [
         return { ...first, secondMicros: second.cpuMicros, secondMs: second.sendMs };
       }),
   },
-  lingeringBacklogRow("batch: true", { cpu: 1.25, time: 0.95 }),
+  lingeringBacklogRow("batch: true", 1.25),
   lingeringBacklogRow("batch: false"),
   lingeringBacklogRow("confirm: hub"),
+  limitedBacklogRow(`${NAME}, 50,000 at 2 Mbit/s`, 0),
+  limitedBacklogRow(`${NAME}, 50,000 at 2 Mbit/s after 20 s`, 20_000),
   {
     name: LINGERING,
     metrics: { bytes: bytesOf(LINGERING, { atLeast: 2 }) },

@@ -7,11 +7,17 @@ import { startDevices, step, streamState } from "./phases.mjs";
 
 /** In ms. V8 compiles the path of a reading during the warm-up. */
 const FULL = { warmUp: 90_000, sample: 60_000, interval: 1000 };
+/** The disk only needs to finish the writes of the start. */
+const WRITES_ONLY = { ...FULL, warmUp: 35_000 };
 const QUICK = { warmUp: 0, sample: 2000, interval: 100 };
 
-/** @param {import("./phases.mjs").Job & { device: string }} job */
+/** @param {import("./phases.mjs").Job & { device: string, countsOnlyWrites: boolean }} job */
 export async function run(job) {
-  const { warmUp, sample, interval } = job.isQuick ? QUICK : FULL;
+  const { warmUp, sample, interval } = job.isQuick
+    ? QUICK
+    : job.countsOnlyWrites
+      ? WRITES_ONLY
+      : FULL;
   const devices = await startDevices(job, { processes: 0, movers: job.names.length, roundTrip: 0 });
   const stored = async () => Number((await streamState(job, "READINGS")).messages);
   const counters = () => ({ ...diskCounters(job.device), cpu: exactCpuSeconds(job.pid) });
