@@ -18,11 +18,16 @@ const MAINTAINER = `${DEBFULLNAME || "The Frond project"} <${DEBEMAIL || "norepl
 const CONFIG = "etc/frond/server.conf";
 const NEEDRESTART_CONFIG = "etc/needrestart/conf.d/frond.conf";
 const NAME_SCRIPT = "usr/lib/frond/name-device";
+const PASS_SCRIPT = "usr/lib/frond/pass-name";
 /**
  * The name is not in the configuration file, because dpkg would ask about that at an upgrade. Even
  * an empty variable marks a packaged device, which keeps its backlog when it is renamed.
  */
-const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironment=FROND_DEFAULT_NAME=\nEnvironmentFile=-/var/lib/frond/name\n`;
+const NAMING = `ExecStartPre=-/${NAME_SCRIPT}
+ExecStartPre=-+/${PASS_SCRIPT}
+Environment=FROND_DEFAULT_NAME=
+EnvironmentFile=-/run/frond-name
+`;
 
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
 
@@ -90,6 +95,7 @@ export async function writeDeb(arch, from, into, version = MANIFEST.version) {
     ...manual(),
     ...maintenance(),
     { path: NAME_SCRIPT, body: read("debian/name-device"), mode: 0o755 },
+    { path: PASS_SCRIPT, body: read("debian/pass-name"), mode: 0o755 },
     { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },
   ];
   const control = `Package: frond

@@ -19,7 +19,8 @@ const isPackaged = (file: string): boolean =>
 /** `FROND_DEFAULT_NAME` as the server of this file has it. It is empty for a package without a name. */
 export function defaultName(file: string): string | undefined {
   const given = process.env["FROND_DEFAULT_NAME"];
-  return given ?? (isPackaged(file) ? (nameIn(PACKAGED_STATE) ?? "") : undefined);
+  // The unit passes an empty name if a drop-in has removed its `ExecStartPre` steps.
+  return given || (isPackaged(file) ? (nameIn(PACKAGED_STATE) ?? "") : given);
 }
 
 /** A run outside the unit, such as one for debugging, is still the same device with the same spools. */

@@ -1,7 +1,7 @@
 /** The name that the Debian package gives to a device, and to the clones of its image. */
 import { equal, match, notEqual } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { OptionsSource } from "../../src/cli/server/options-source.ts";
@@ -52,6 +52,21 @@ test("the machine ID tells apart devices without a serial number", LINUX, () => 
 
 test("an upgraded installation gets no new name", LINUX, () => {
   equal(boot(directory(), { [MACHINE_ID]: "aa\n" }), "");
+});
+
+test("the unit's environment gets the name, and nothing else from that folder", LINUX, () => {
+  const state = newInstallation();
+  const line = `FROND_DEFAULT_NAME=${boot(state, { [MACHINE_ID]: "aa\n" })}\n`;
+  const passed = (file: string): string => {
+    const [script, to] = [repoPath("scripts/package/debian/pass-name"), join(state, "passed")];
+    execFileSync("sh", [script, join(state, file), to]);
+    return readFileSync(to, "utf8");
+  };
+  writeFileSync(join(state, "more"), `SECRET=1\n${line}FROND_DEFAULT_NAME="a\nb"\n`);
+  symlinkSync("name", join(state, "link"));
+  execFileSync("mkfifo", [join(state, "pipe")]);
+  for (const file of ["name", "more"]) equal(passed(file), line);
+  for (const file of ["link", "pipe", "missing"]) equal(passed(file), "");
 });
 
 test("a card in a replacement board starts with its backlog", LINUX, async (t) => {
