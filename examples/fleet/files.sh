@@ -27,13 +27,14 @@ request() {
   frond fleet request "$devices" "$@" --attempts 20 --answer-timeout 1d --no-wait
 }
 
-# Waits for the request $1, and writes its answer to the file $2.
+# Waits for the request $1, and writes the device's answer to the file $2. Other devices may have the same ID.
 await_answer() {
-  if ! result=$(frond fleet result "$1" --wait --json); then
+  if ! encoded=$(frond fleet result "$1" --wait --json | jq -r --arg name "$devices" \
+    '.[] | select(.name == $name and .state == "done") | .answer_base64 // (.answer | @base64)' | grep .); then
     frond fleet result "$1" >&2 || :
     fail "the request $1 is not done. If it has ended, use a new ID"
   fi
-  printf '%s\n' "$result" | jq -r '.[0] | .answer_base64 // (.answer | @base64)' | base64 -d >"$2"
+  printf '%s\n' "$encoded" | base64 -d >"$2"
 }
 
 # A repeated request must have the same payload, and each signature differs, so the order is kept.

@@ -165,3 +165,15 @@ test("a log arrives after a cut, a kill and an interrupted command", WITH_TOOLS,
   await fleet.says("sh files.sh get pump-1 app.log log6", 1, /size below 100 MB/);
   deepEqual(fetched(), LOG);
 });
+
+test("one ID fetches each device's own log", WITH_TOOLS, async (t) => {
+  const fleet = await Fleet.create(t);
+  fleet.site.run("mkdir logs");
+  for (const name of ["pump-1", "pump-2"]) {
+    fleet.site.write("logs/app.log", name);
+    await fleet.boot(name);
+    await fleet.says(GET.replace("pump-1", name), 0, /^Wrote /m);
+    equal(String(gunzipSync(readFileSync(join(fleet.site.dir, `${name}-app.log.gz`)))), name);
+    await fleet.killAll();
+  }
+});
