@@ -485,27 +485,42 @@ esac
 #|unit_value() {
 #|  systemctl show --value --property="$1" frond 2>/dev/null
 #|}
+#|has_private_folder() {
+#|  [ "$(readlink /var/lib/frond)" = private/frond ]
+#|}
 #|find_server_rights() (
 #|  [ "$(id -u)" = 0 ] || exit 0
 #|  user=$(unit_value User)
-#|  [ -n "$user" ] || user=$(stat -L -c %u /var/lib/frond 2>/dev/null)
+#|  if has_private_folder || { [ -z "$user" ] && [ "$(unit_value LoadState)" != loaded ]; }; then
+#|    user=$(stat -L -c %u /var/lib/frond 2>/dev/null)
+#|  fi
 #|  case $user in "" | 0 | root) exit 0 ;; esac
 #|  own=$(id -G "$user" 2>/dev/null)
 #|  groups=
 #|  for name in $(unit_value Group) ${own:-65534} $(unit_value SupplementaryGroups); do
 #|    id=$(getent group "$name" | cut -d : -f 3)
-#|    groups=${groups:+$groups,}${id:-$name}
+#|    case ${id:-$name} in *[!0-9]*) ;; *) groups=${groups:+$groups,}${id:-$name} ;; esac
 #|  done
 #|  capabilities=
 #|  for name in $(unit_value AmbientCapabilities); do
 #|    case $name in cap_dac_*) capabilities=${capabilities:+$capabilities,}+${name#cap_} ;; esac
 #|  done
-#|  echo "env -u NATS_CONTEXT -u XDG_CONFIG_HOME HOME=/nonexistent setpriv --no-new-privs" \
-#|    "--reuid $user --regid ${groups%%,*} --groups $groups" \
-#|    "${capabilities:+--inh-caps=$capabilities --ambient-caps=$capabilities}"
+#|  env="env -u NATS_CONTEXT -u XDG_CONFIG_HOME HOME=/nonexistent"
+#|  if setpriv --help 2>&1 | grep -q -e --reuid; then
+#|    echo "$env setpriv --no-new-privs --reuid $user --regid ${groups%%,*} --groups $groups" \
+#|      "${capabilities:+--inh-caps=$capabilities --ambient-caps=$capabilities}"
+#|  elif chroot --help 2>&1 | grep -q -e --userspec; then
+#|    echo "$env chroot --userspec=$user:${groups%%,*} --groups=$groups /"
+#|  fi
 #|)
 #|as_server() {
-#|  $server_rights "$@"
+#|  if [ -n "$server_rights" ] && has_private_folder; then
+#|    unshare --mount sh -c '(cd /var/lib/private/frond && mount -t tmpfs -o mode=755 private /var/lib/private &&
+#|      mkdir /var/lib/private/frond && mount --no-canonicalize --bind . /var/lib/private/frond) && exec "$@"' \
+#|      sh $server_rights "$@"
+#|  else
+#|    $server_rights "$@"
+#|  fi
 #|}
 #|read_report() {
 #|  report=$(as_server timeout 30 frond links --json -c /etc/frond/server.conf 2>&1)
@@ -524,7 +539,7 @@ esac
 #|  deadline=$(($(seconds_since_boot) + 120))
 #|  for _ in $(seq 12); do
 #|    read_report && return
-#|    case $report in *"has no fixed monitoring port"*) return 1 ;; esac
+#|    case $report in *"has no fixed monitoring port"* | *"or its monitoring URL"*) return 1 ;; esac
 #|    [ "$(seconds_since_boot)" -lt $deadline ] || return 1
 #|    sleep 10
 #|  done

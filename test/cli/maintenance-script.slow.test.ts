@@ -14,7 +14,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { noMonitorText } from "../../src/cli/frond/client/monitoring.ts";
+import { noMonitorText, noSystemAnswer } from "../../src/cli/frond/client/monitoring.ts";
 import { folderName } from "../../src/storage/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start, until } from "../server/peers.ts";
@@ -264,11 +264,14 @@ test("an update that loses one of two links is undone", WITH_DPKG, async (t) => 
 });
 
 test("without a monitoring port, an update stays if the server starts", WITH_DPKG, async () => {
-  const device = new Device();
-  device.command("frond-server", "");
-  const waited = countWaits(device);
-  device.offer(2, "");
-  deepEqual([(await device.run()).code, device.starts, waited()], [0, "12", 0]);
+  // `frond links` prints the second text if the unit's environment has a login.
+  for (const report of [NO_PORT, noSystemAnswer().message]) {
+    const device = new Device(report);
+    device.command("frond-server", "");
+    const waited = countWaits(device);
+    device.offer(2, "");
+    deepEqual([(await device.run()).code, device.starts, waited()], [0, "12", 0]);
+  }
 });
 
 /** Adds up the seconds that the updater sleeps before it installs version 2, without the polls of its probe. */

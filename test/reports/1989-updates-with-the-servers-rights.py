@@ -76,6 +76,30 @@ def the_report_has_the_units_groups_and_capabilities(device):
         true("max_paylod" in report(device), name)
 
 
+def a_unit_without_a_user_keeps_the_rights_of_root(device):
+    install(device, 'include "../../shared.conf"')
+    write("/var/lib/shared.conf", "max_paylod: 1MB\n", 0o600)
+    set_unit(LoadState="loaded")
+    true("max_paylod" in report(device))
+
+
+def the_rights_are_the_same_without_setpriv_and_with_a_dynamic_user(device):
+    def check():
+        write(CONFIG, "max_paylod: 1MB\n", 0o600)
+        true("max_paylod" in (answer := report(device)), answer)
+        write(CONFIG, 'include "../../../../../var/lib/passwords"\n', 0o600)
+        true(SECRET not in (answer := report(device)) and "passwords" in answer, answer)
+
+    install(device, "")
+    write("/run/bin/setpriv", "#!/bin/sh\nexit 127\n", 0o755)
+    check()
+    os.remove("/run/bin/setpriv")
+    device.shell("cd /var/lib; mkdir -m 700 private; mv frond private; ln -s private/frond frond")
+    set_unit(User="dynamic", Group="dynamic")
+    check()
+    eq(os.stat("/var/lib/private").st_mode & 0o777, 0o700)
+
+
 def an_update_never_reads_the_configuration_as_root(device):
     install(device, "")
     write("/run/readers", "", 0o666)
@@ -102,10 +126,22 @@ def the_listener_reads_only_the_users_own_files(device):
     true(" reply commands.pump-1.maintenance.* " in open("/run/arguments").read())
 
 
+def the_server_reads_its_name_if_the_unit_passes_none(device):
+    write("/usr/lib/frond/name-device", "")
+    write("/var/lib/frond/name", "FROND_DEFAULT_NAME=pi-3f2a\n")
+    for given, name in (("", "pi-3f2a"), ("chosen", "chosen")):
+        server = f"{shutil.which('node')} {device.checkout}/dist/bin/frond-server.js -c /etc/frond/server.conf -p -1"
+        log = device.start(f"FROND_DEFAULT_NAME={given} exec {server}").stdout
+        eq(next(line for line in log if "Name:" in line).split()[-1], name)
+
+
 main(
     the_report_quotes_no_file_of_root,
     the_report_shows_a_fault_in_device_conf_and_the_log,
     the_report_has_the_units_groups_and_capabilities,
+    a_unit_without_a_user_keeps_the_rights_of_root,
+    the_rights_are_the_same_without_setpriv_and_with_a_dynamic_user,
     an_update_never_reads_the_configuration_as_root,
     the_listener_reads_only_the_users_own_files,
+    the_server_reads_its_name_if_the_unit_passes_none,
 )
