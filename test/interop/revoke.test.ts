@@ -161,6 +161,11 @@ test("a restored office names the key that it does not know", async (t) => {
   site.refuses("frond fleet revoke acme", /older account than the hub's archives/);
   site.refuses("frond fleet revoke acme a", new RegExp(`archive of a has a valid login.*${key}`));
   site.run(RESTORE);
+  // These put the device on the second page of the hub's connections.
+  for (let i = 0; i < 256; i++) {
+    const client = await site.connect();
+    t.after(() => client.close());
+  }
   await fleet.link("new", "a");
   site.refuses("frond fleet revoke acme a", new RegExp(`a is still connected.*${key}`));
   site.run(`frond fleet revoke acme ${key}`);

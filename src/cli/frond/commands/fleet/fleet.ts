@@ -24,8 +24,7 @@ interface ListFlags extends RosterSelection {
   readonly ignore?: readonly string[];
 }
 
-const LOGIN_STAYS =
-  'Its login stays valid until you revoke it. For a generated fleet, run "frond fleet revoke FOLDER NAME".';
+const LOGIN_STAYS = `A device's login stays valid until you revoke it. For a generated fleet, run "frond fleet revoke FOLDER NAME".`;
 
 export function addFleet(program: Command): void {
   const fleet = program
