@@ -197,8 +197,17 @@ export const TOPICS = {
       "The part of it that Frond adds to Node",
       "executable, idle leaf: above Node with a TLS socket",
     ),
+    figure(
+      "A device's anonymous memory, a minute after a backlog",
+      "executable, a device's anonymous memory, a minute after a backlog",
+    ),
+    figure(
+      "The same with a full queue",
+      "executable, a device's anonymous memory with a full queue",
+    ),
     figure("Memory of an idle connection", "10000 idle connections: memory each"),
     figure("Start of the executable", "executable, start to INFO"),
+    figure("CPU time for a device's start", "executable, a device's start: CPU"),
     figure(
       "First start inside a program, after the import",
       "start in-process: the first of a process",
@@ -304,6 +313,10 @@ export const HEADLINES = [
     "spool or sourcing, backlog with linger 1s and batch true: CPU",
   ),
   figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool"),
+  figure(
+    "A device's anonymous memory, a minute after a backlog",
+    "executable, a device's anonymous memory, a minute after a backlog",
+  ),
   figure("Start time of the server's executable", "executable, start to INFO"),
   figure("Hub's peak memory when 1,000 devices reconnect", "1,000 real devices: hub's peak memory"),
   figure(
