@@ -17,7 +17,7 @@ import { parseAst } from "rolldown/parseAst";
 import { Visitor } from "rolldown/utils";
 import { buildDashboard } from "./dashboard.mjs";
 import { licences } from "./licences.mjs";
-import { COMMANDS, launcher } from "./launchers.mjs";
+import { COMMANDS, ENABLE_CODE_CACHE, launcher } from "./launchers.mjs";
 import { whenUsed } from "./when-used.mjs";
 
 const LIBRARY = {
@@ -218,7 +218,7 @@ const started = ["base", "server-cli"].map((name) => {
   return `require.resolve("../cjs/${chunk.fileName}")`;
 });
 for (const name of COMMANDS) {
-  const preload = ['require("node:module").enableCompileCache?.();'];
+  const preload = [ENABLE_CODE_CACHE];
   if (name === "frond-server")
     preload.push(`require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);`);
   writeFileSync(`${root}/dist/bin/${name}.js`, `#!/usr/bin/env node\n${launcher(name, preload)}`);

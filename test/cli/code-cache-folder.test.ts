@@ -1,12 +1,12 @@
 /** The commands of an npm installation take compiled code only from a folder that no other user controls. */
 import { deepEqual, equal } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, chownSync, mkdirSync, realpathSync, symlinkSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, readdirSync, realpathSync, symlinkSync } from "node:fs";
 import module from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { repoUrl } from "../support/root.ts";
+import { repoPath, repoUrl } from "../support/root.ts";
 
 const { ENABLE_CODE_CACHE }: { ENABLE_CODE_CACHE: string } = await import(
   repoUrl("scripts/launchers.mjs").href
@@ -70,4 +70,12 @@ test("Node's variables still move the cache, or turn it off", AS_ROOT, () => {
   const [temporary, chosen] = [sharedFolder(), sharedFolder()];
   equal(cacheOf(ROOT_USER, temporary, { NODE_COMPILE_CACHE: chosen }), chosen);
   equal(cacheOf(ROOT_USER, temporary, { NODE_DISABLE_COMPILE_CACHE: "1" }), null);
+});
+
+test("both commands choose their folder in this way", AS_ROOT, () => {
+  for (const command of ["frond", "frond-server"]) {
+    const env = { TMPDIR: sharedFolder() };
+    execFileSync(process.execPath, [repoPath(`dist/bin/${command}.js`), "--version"], { env });
+    deepEqual(readdirSync(env.TMPDIR), ["node-compile-cache-0"]);
+  }
 });
