@@ -70,7 +70,11 @@ export interface Outgoing extends RequestOptions {
   readonly patterns: readonly string[];
   readonly subject: string;
   readonly data: Uint8Array;
+  /** Each device's own payload, if they differ. `data` is then the largest. */
+  readonly dataOf?: (device: string) => Uint8Array;
 }
+
+type DigestOf = (device: string) => string;
 
 interface Sending {
   readonly api: JetStreamApi;
@@ -96,7 +100,9 @@ export async function sendRequest(
   const devices = [...consumers.keys()];
   await checkDeliverable(sending, consumers);
   const found = await findEarlier(sending, consumers);
-  const digest = digestOf(request);
+  const [{ dataOf }, common] = [request, digestOf(request)];
+  const digest: DigestOf = (name) =>
+    dataOf === undefined ? common : digestOf({ ...request, data: dataOf(name) });
   const earlier = devices.flatMap((name) => ledger.get(id, name) ?? []);
   const isNew = ledger.entries.length === 0;
   checkDigest(id, earlier, digest);
@@ -109,13 +115,13 @@ export async function sendRequest(
     time: sending.clock(),
     ttl: 1000 * ttlSeconds(request),
     subject,
-    digest,
   };
   const plans = missing.map((name): Note => {
     const info = consumers.get(name);
     return {
       name,
       ...shared,
+      digest: digest(name),
       event: "planned",
       consumer: info ? baselineOf(info) : undefined,
       plain: isPlainOnly(reports.get(name)) || undefined,
@@ -167,8 +173,10 @@ const unfitDevices = (
     devices.filter((name) => hasProblem(reports.get(name), "results_denied")),
 });
 
-function checkDigest(id: string, entries: readonly Entry[], digest: string): void {
-  const changed = entries.filter(({ plan }) => plan?.event === "planned" && plan.digest !== digest);
+function checkDigest(id: string, entries: readonly Entry[], digest: DigestOf): void {
+  const changed = entries.filter(
+    ({ name, plan }) => plan?.event === "planned" && plan.digest !== digest(name),
+  );
   if (changed.length > 0)
     throw new FleetError(
       "ID_IN_USE",
@@ -184,7 +192,7 @@ async function claim(
   { api, request, id, ledger }: Sending,
   plans: readonly Note[],
   found: readonly Note[],
-  digest: string,
+  digest: DigestOf,
 ): Promise<readonly Note[]> {
   const last = await writeNotes(api, [...found, ...plans]).catch(cannot("record the request"));
   if (request.id === undefined) return plans;
@@ -197,7 +205,7 @@ async function claim(
       digest,
     );
   } catch (error) {
-    const own = unsent.filter(({ name }) => ledger.get(id, name)?.plan?.digest === digest);
+    const own = unsent.filter(({ name }) => ledger.get(id, name)?.plan?.digest === digest(name));
     await writeNotes(
       api,
       own.map((plan) => refusalOf(plan, error)),
@@ -405,7 +413,8 @@ function headersFor({ id, request, ledger }: Sending, name: string, suffix = "")
 async function publishTo(sending: Sending, name: string, suffix = ""): Promise<number> {
   const { api, stream, request } = sending;
   const subject = requestSubject(stream.config, name, request.subject);
-  const seq = await api.publish(subject, request.data, headersFor(sending, name, suffix));
+  const data = request.dataOf?.(name) ?? request.data;
+  const seq = await api.publish(subject, data, headersFor(sending, name, suffix));
   const isDeleted =
     seq <= stream.state.last_seq && (await readAt(api, COMMANDS_STREAM, seq)) === null;
   return isDeleted ? publishTo(sending, name, `/${seq}`) : seq;

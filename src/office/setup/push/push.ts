@@ -1,7 +1,6 @@
 /** Sends the fleet's `device.conf` to the devices that do not run it yet: it plans, checks the plan, and applies it. */
 import { type Change, CONFIG_SUBJECT, unverifiedChange } from "../../../fleet/contract/change.ts";
 import type { RequestRow, StreamDevice } from "../../../fleet/contract/rows.ts";
-import { inParallel } from "../../manager/api.ts";
 import { groupBy } from "../../manager/group-by.ts";
 import type { FleetManager } from "../../manager/index.ts";
 import { Ledger } from "../../manager/requests/ledger.ts";
@@ -17,8 +16,6 @@ import { changeId, checkSerialIsUnused, resultsOrNone } from "../serials.ts";
 import { type Round, withdrawAhead } from "./clearance.ts";
 import { type Attempt, type Step, stepFor } from "./plan.ts";
 import { checkReadings } from "./readings.ts";
-
-const PARALLEL_REQUESTS = 8;
 
 export interface PushOptions {
   readonly serial?: number;
@@ -253,16 +250,20 @@ async function applyPlan(
   )) {
     rounds.push({ id, devices: own.map(({ device }) => device.name) });
     const missing = own.filter(({ action }) => action === "send");
-    const byPayload = groupBy(
-      missing.map(({ device }) => device.name),
-      (name) => payloadsOf(name)[force ? "forced" : "guarded"],
-    );
-    await inParallel([...byPayload], PARALLEL_REQUESTS, async ([payload, patterns]) => {
-      const data = Buffer.from(payload);
-      const request = await sendRequest(fleet.api, { id, patterns, subject: CONFIG_SUBJECT, data });
-      for (const warning of request.warnings) warn(warning);
-      sent += request.sent.length;
+    if (missing.length === 0) continue;
+    const patterns = missing.map(({ device }) => device.name);
+    const dataOf = (name: string): Buffer =>
+      Buffer.from(payloadsOf(name)[force ? "forced" : "guarded"]);
+    const data = patterns.map(dataOf).reduce((a, b) => (b.length > a.length ? b : a));
+    const request = await sendRequest(fleet.api, {
+      id,
+      patterns,
+      subject: CONFIG_SUBJECT,
+      data,
+      dataOf,
     });
+    for (const warning of request.warnings) warn(warning);
+    sent += request.sent.length;
   }
   if (rounds.length > 0)
     await withdrawAhead(
