@@ -17,6 +17,7 @@ import {
 } from "./archive.ts";
 import { SetupError } from "./errors.ts";
 import type { FleetFolder } from "./folder.ts";
+import { Groups } from "./groups/groups.ts";
 import { checkHub, type Examine, type Verdict } from "./hub-checks.ts";
 import { hasPrivilegedPort } from "./install/listeners.ts";
 import { ACCOUNTS } from "./install/revocations.ts";
@@ -102,18 +103,23 @@ export function checkArchives(
 
 /** A mistake in the devices' files must not delay a revocation, so the generated texts then stand in. */
 function deviceOf(folder: FleetFolder, generated: string): LoadedOptions {
-  const load = (textOf: (name: string, fresh: string) => string): LoadedOptions =>
+  const load = (textOf: (name: string, fresh: string) => string, variables = ""): LoadedOptions =>
     loadPacked("device", {
       [SERVER_CONF]: deviceServerConf(
         folder.record,
         "device",
         textOf("device-ports.conf", devicePortsConf(folder.record)),
       ),
-      [DEVICE_CONF]: textOf("device.conf", generated),
+      [DEVICE_CONF]: `${variables}\n${textOf("device.conf", generated)}`,
     });
   const edited = (name: string, fresh: string): string =>
     folder.isGenerated(name, folder.read(name)) ? fresh : folder.read(name);
-  return querySystem(() => load(edited), null) ?? load((_, fresh) => fresh);
+  // `device.conf` may need a group's variables, and the first group that loads then stands for all.
+  for (const group of [null, ...querySystem(() => new Groups(folder).all, [])]) {
+    const loaded = querySystem(() => load(edited, group ? folder.read(group.conf) : ""), null);
+    if (loaded !== null) return loaded;
+  }
+  return load((_, fresh) => fresh);
 }
 
 function checkFiles({ files, loaded: { options } }: HubArchive): Verdict {
