@@ -1,4 +1,4 @@
-/** Writes an office's `history/`, and a device's spool with the note `no-copies`. */
+/** Writes an office's `history/` and groups, and a device's spool with the note `no-copies`. */
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { DeviceConfig } from "../../src/office/setup/device-config.ts";
@@ -15,6 +15,7 @@ export const LATER_PAYLOAD = 4096;
 
 export async function writeSampleDevices(folder: string): Promise<void> {
   writeHistory(join(folder, "history"));
+  writeGroups(join(folder, "groups"));
   const hub = await commandHub(directory(), "telemetry.pump.>");
   hub.subscribe("telemetry.>", () => {}, { account: "FLEET" });
   const device = await mqttPump(join(folder, "no-copies"), hub);
@@ -35,6 +36,26 @@ function writeHistory(dir: string): void {
   office.write("device.conf", `${office.read("device.conf")}max_payload: ${LATER_PAYLOAD}\n`);
   new DeviceConfig(office).commit();
   mkdirSync(dir);
+  cpSync(office.dir, dir, { recursive: true });
+  rmSync(join(dir, "hubs"), { recursive: true });
+  pack(dir);
+}
+
+/** Serial 0 has `pump` in the group `north`, with this `max_msgs`. */
+export const NORTH_LIMIT = 100;
+
+function writeGroups(dir: string): void {
+  const home = directory();
+  fleetIn(home, "create", "acme", "--hub", "localhost");
+  const office = FleetFolder.open(join(home, "acme"));
+  office.write(
+    "device.conf",
+    office.read("device.conf").replace("max_age: 7d", "max_msgs: $$KEEP"),
+  );
+  mkdirSync(office.path("groups"));
+  office.write("groups/north.txt", "pump\n");
+  office.write("groups/north.conf", `KEEP: ${NORTH_LIMIT}\n`);
+  new DeviceConfig(office, ["pump"]).commit();
   cpSync(office.dir, dir, { recursive: true });
   rmSync(join(dir, "hubs"), { recursive: true });
   pack(dir);

@@ -6,7 +6,7 @@ import type { StreamDevice } from "../../src/office/manager/index.ts";
 import { DeviceConfig } from "../../src/office/setup/device-config.ts";
 import { FleetFolder } from "../../src/office/setup/folder.ts";
 import { copyOf, releasesWith } from "./releases.ts";
-import { LATER_PAYLOAD, mqttPump } from "./sample-devices.ts";
+import { LATER_PAYLOAD, mqttPump, NORTH_LIMIT } from "./sample-devices.ts";
 
 for (const release of releasesWith("history"))
   test(`${release}: an office knows the configuration of each serial`, async () => {
@@ -17,6 +17,17 @@ for (const release of releasesWith("history"))
     equal(await payloadOf(1), LATER_PAYLOAD);
     notEqual((await payloadOf(0)) ?? LATER_PAYLOAD, LATER_PAYLOAD);
     equal(await payloadOf(2), undefined);
+  });
+
+for (const release of releasesWith("groups"))
+  test(`${release}: an office knows each device's group and its text`, async () => {
+    const folder = FleetFolder.open(copyOf(release, "groups"));
+    const config = new DeviceConfig(folder, ["pump"]);
+    const pump = { name: "pump", config: 0, config_hash: config.textHashOf("pump") };
+    equal(config.serial, 0);
+    equal((await config.runningOn(pump as StreamDevice))?.remote.spool?.maxMsgs, NORTH_LIMIT);
+    folder.write("groups/north.txt", "");
+    equal(new DeviceConfig(folder).serial, 1);
   });
 
 for (const release of releasesWith("no-copies"))
