@@ -55,9 +55,13 @@ slowTest("a verb of 0.6 without its arguments is a filter", async (t) => {
   }
   for (const words of ["create --hub a", `sign ${process.execPath}`, "result"])
     match((await fleet(words)).err, /required/, words);
-  const [found, mistaken] = [await fleet("revoke north"), await fleet("revoke push-north")];
-  deepEqual([found.code, found.err, mistaken.code], [0, "", 1]);
-  match(mistaken.err, /nothing was revoked: push-north is not a fleet's folder/);
+  const none = await fleet("revoke push-north");
+  deepEqual([none.code, none.err], [0, ""]);
+  deepEqual(none, await fleet("ls revoke push-north"));
+  const failed = await desk.run(
+    `fleet revoke acme a --silent 1h -s ${hub.monitoringUrl}`.split(" "),
+  );
+  match(failed.err, /Nothing was revoked: without a fleet's folder/);
   match((await fleet("sign --help")).out, /--serial/);
 });
 

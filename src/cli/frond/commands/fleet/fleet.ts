@@ -7,7 +7,7 @@ import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
-import { preferFilter, type VerbAsFilter } from "./filter-words.ts";
+import { preferFilter } from "./filter-words.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { ignoreOption } from "./readings/ignore.ts";
 import { addRevokeCommand } from "./revoke-command.ts";
@@ -60,11 +60,11 @@ An ordinary login reads the streams of frond fleet init. The roster of a Frond h
 frond links; with a user of the system account, the rosters of all cluster members are combined.
 The exit code is 1 if a listed device is offline, if --silent lists any, or if something is unknown.`,
     );
-  let verb: VerbAsFilter | null = null;
+  let note = "";
   program.hook("preSubcommand", (_, command) => {
-    if (command === fleet) verb = preferFilter(fleet, list, program.args.slice(1));
+    if (command === fleet) note = preferFilter(fleet, list, program.args.slice(1));
   });
-  list.action((words: string[], flags: ListFlags) => listDevices(list, words, flags, verb));
+  list.action((words: string[], flags: ListFlags) => listDevices(list, words, flags, note));
   addForget(fleet);
   addStreamCommands(fleet);
   addSigningCommands(fleet);
@@ -105,7 +105,7 @@ async function listDevices(
   list: Command,
   words: string[],
   flags: ListFlags,
-  verb: VerbAsFilter | null,
+  note: string,
 ): Promise<void> {
   if (flags.ignore !== undefined && flags.silent === undefined)
     throw new CliError("--ignore needs --silent");
@@ -114,17 +114,14 @@ async function listDevices(
     // Imported lazily, so that other commands do not load the server's code.
     const streams = await import("./streams/run.ts");
     const to = target(list);
-    const count = await streams.list(to, words, flags, () => listRoster(to, words, flags));
-    if (count === 0 && verb?.ifEmpty !== undefined) throw new CliError(verb.ifEmpty);
+    await streams.list(to, words, flags, () => listRoster(to, words, flags));
     isListed = true;
   } finally {
-    if (verb !== null && (!isListed || process.stderr.isTTY))
-      process.stderr.write(`${verb.note}\n`);
+    if (note !== "" && (!isListed || process.stderr.isTTY)) process.stderr.write(`${note}\n`);
   }
 }
 
-/** Resolves with the number of listed devices. */
-async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<number> {
+async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<void> {
   if (flags.silent !== undefined)
     throw new CliError("--silent needs a login of a fleet's account, such as its --context");
   const { openSource } = await import("../../client/reports.ts");
@@ -134,7 +131,7 @@ async function listRoster(to: Target, words: readonly string[], flags: ListFlags
   outLine(flags.json === true ? safeJson(devices, 2) : renderFleet(report, devices));
   if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
   const missing = printable((report.missing_members ?? []).join(", "));
-  if (missing === "") return devices.length;
+  if (missing === "") return;
   const advice = 'If a member will not return, run "frond fleet forget MEMBER"';
   throw new CliError(
     `the offline devices of missing cluster members are unknown: ${missing}. ${advice}`,

@@ -183,14 +183,12 @@ async function silentAmong(
   );
 }
 
-/** Resolves with the number of listed devices. */
-export async function list(
+export function list(
   to: Target,
   words: readonly string[],
   flags: ListFlags,
-  inRoster: () => Promise<number>,
-): Promise<number> {
-  let count = 0;
+  inRoster: () => Promise<void>,
+): Promise<void> {
   const inStreams = async (manager: FleetManager, stream: StreamInfo | ApiError): Promise<void> => {
     if (flags.account !== undefined)
       throw new CliError("--account needs a user of the system account");
@@ -217,12 +215,8 @@ export async function list(
     for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
     if (fleet.gaps.length > 0) throw new CliError(fleet.gaps.join("; "));
-    count = devices.length;
   };
-  await inStreamsOrRoster(to, flags.config !== undefined, inStreams, async () => {
-    count = await inRoster();
-  });
-  return count;
+  return inStreamsOrRoster(to, flags.config !== undefined, inStreams, inRoster);
 }
 
 export function forget(
