@@ -237,6 +237,20 @@ test("after a rollback to 0.10.0, the newest archive revokes, and an upgrade fin
   deepEqual(fleet.admitted("a", "b"), ["b"]);
 });
 
+for (const [block, name] of [
+  ["cluster", "a cluster"],
+  ["gateway", "gateways"],
+])
+  test(`a Frond hub with ${name} gets no push, because a server that is down would miss it`, async (t) => {
+    const site = await Site.create(t);
+    site.run(`frond fleet issue acme --reader pages; ${INSTALL}`);
+    // Frond has no clustered JetStream.
+    site.edit("hub/server.conf", /^jetstream .*/m, `${block} { name: c, listen: "127.0.0.1:-1" }`);
+    await site.start("hub");
+    site.refuses("frond fleet revoke acme pages", /fleet install[^]*has a cluster or gateways/);
+    ok(!existsSync(join(site.dir, SAVED)));
+  });
+
 test("a cluster's archives get the revocation, and each machine's command is printed", async (t) => {
   const site = await Site.create(t, "a.invalid b.invalid c.invalid");
   const accounts = (): string[] =>
