@@ -42,9 +42,7 @@ export class ClusterScene implements Scene {
     () => this.#reload("begin a rotation", this.#newPassword(this.#current), this.#current),
     () => this.#reload("end any rotation", this.#current, null),
     () => this.#reload("abandon any rotation", this.#previous ?? this.#current, null),
-    // A member without route URLs takes a new hash at the end of a rotation for the same password.
-    () =>
-      this.#reload("replace the password", this.#newPassword(null, this.#previous === null), null),
+    () => this.#reload("replace the password", this.#newPassword(null), null),
     () => {
       this.#isDenied = !this.#isDenied;
       return this.#reload(`t.b is denied: ${this.#isDenied}`, this.#current, this.#previous);
@@ -76,10 +74,10 @@ export class ClusterScene implements Scene {
     return Promise.resolve([...this.#routeLogins.slice(-6), ...this.#gatewayLogins]);
   }
 
-  #newPassword(rotatedFrom: Password | null, mayHash = true): Password {
+  #newPassword(rotatedFrom: Password | null): Password {
     const pass = `password-${this.#routeLogins.length / 2}`;
     const password = {
-      configured: this.#random.chance(0.2) && mayHash ? hashSync(pass, 4) : pass,
+      configured: this.#random.chance(0.2) ? hashSync(pass, 4) : pass,
       rotatedFrom,
     };
     for (const kind of ["route", "halfRoute"] as const) {
