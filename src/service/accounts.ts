@@ -162,10 +162,10 @@ export class ServiceAccounts {
   }
 
   /** The token that is served; null where there is none. Throws a `Refusal` if it is unreadable. */
-  async served(account: string): Promise<string | null> {
+  async served(account: string, isSingleHub = false): Promise<string | null> {
     const row = this.#deps.store.row(account);
     if (row?.state === "deleted") return null;
-    const token = row === null ? await this.#read(account) : await this.#token(row);
+    const token = row === null ? await this.#read(account) : await this.#token(row, isSingleHub);
     if (token === null) return null;
     if ("fault" in token) throw unreadable();
     // Until a copied file is adopted, only its issuer is checked. Adoption checks its signature.
@@ -198,10 +198,10 @@ export class ServiceAccounts {
   }
 
   /** An account's token. A fault is logged once, until the token has been read again. */
-  async #token(row: AccountRow): Promise<StoredToken | TokenFault> {
+  async #token(row: AccountRow, isSingleHub = false): Promise<StoredToken | TokenFault> {
     const { account } = row;
     const read = (await this.#read(account)) ?? { fault: "its file is missing" };
-    const token = "fault" in read ? read : this.#upToDate(row, read.jwt);
+    const token = "fault" in read ? read : this.#upToDate(row, read.jwt, isSingleHub ? 0 : 1);
     if (!("fault" in token)) this.#unreadable.delete(account);
     else if (this.#unreadable.size < this.#unreadable.add(account).size) {
       const remedy = "repair the file, or have its owner push the account again";
@@ -214,9 +214,10 @@ export class ServiceAccounts {
    * A file lacks the changes of limits that were made while it was unreadable.
    *
    * `nsc pull` needs a closed account's claims, but a `URL` resolver sends the same request. So a
-   * closed token whose imports or exports could reach the account's streams gets no JetStream.
+   * closed token whose imports or exports could reach the account's streams gets `bytes` of storage.
+   * That is 0 only for a single hub: a member that starts with 0 lacks the streams even after `resume`.
    */
-  #upToDate(row: AccountRow, jwt: string): StoredToken | TokenFault {
+  #upToDate(row: AccountRow, jwt: string, bytes: number): StoredToken | TokenFault {
     const { crypto } = this.#deps;
     const token = peekToken(row.account, jwt);
     if (token === null) return DAMAGED;
@@ -226,8 +227,8 @@ export class ServiceAccounts {
     if (isOpen && (isCurrent || token.issuedAt < row.takenAt)) return token;
     const claims = storedClaims(crypto, jwt);
     if (claims === null) return DAMAGED;
-    const isSharing = "imports" in claims.nats || "exports" in claims.nats;
-    const limits = isOpen || !isSharing ? this.limitsOf(row) : withStorage(this.limitsOf(row), 0);
+    const isExposed = !isOpen && ("imports" in claims.nats || "exports" in claims.nats);
+    const limits = isExposed ? withStorage(this.limitsOf(row), bytes) : this.limitsOf(row);
     const signed = signAccount(crypto, this.settings.signer, claims, limits, row.signedAt);
     return peekToken(row.account, signed) ?? DAMAGED;
   }

@@ -150,6 +150,25 @@ for (const kind of ["Frond", "nats-server", "built-in"] satisfies HubKind[]) {
   });
 }
 
+slowTest(
+  "a server that may be a cluster member fetches a closed account with JetStream",
+  async (t) => {
+    const rig = await tenants(t, "Frond");
+    const storage = async (): Promise<unknown> => {
+      const claims = Buffer.from((await pulled(rig)).split(".")[1] ?? "", "base64url").toString();
+      return JSON.parse(claims).nats.limits.disk_storage ?? 0;
+    };
+    equal((await rig.admin(PAID, "suspend")).status, 200);
+    equal(await storage(), 0);
+    await rig.stopService();
+    await rig.stopHub();
+    await rig.startService();
+    equal(await storage(), 1);
+    await rig.replaceHub("unused", () => undefined);
+    equal(await storage(), 1);
+  },
+);
+
 for (const kind of ["Frond", "nats-server", "built-in"] satisfies HubKind[]) {
   const options = { skip: kind === "nats-server" && skipWithout(natsServer) };
   slowTest(

@@ -11,7 +11,7 @@ export interface ApiDeps {
   readonly planChanges: PlanChanges;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
-  readonly hub: Pick<HubLink, "isUp" | "isUnanswered">;
+  readonly hub: Pick<HubLink, "isUp" | "isSingle" | "isUnanswered">;
   /** How often each limit of the HTTP server was reached. */
   readonly limitsReached: ReadonlyMap<string, number>;
   addresses(): HubAddresses;

@@ -57,7 +57,7 @@ export class Api {
     if (reads) {
       if (account === system.id) return token(system.jwt);
       const jwt = isPublicKey(account, "account")
-        ? await this.#deps.registry.served(account)
+        ? await this.#deps.registry.served(account, this.#deps.hub.isSingle)
         : null;
       if (jwt === null) throw new Refusal(404, "NO_ACCOUNT", "the service knows no such account");
       return token(jwt);

@@ -63,6 +63,8 @@ const RETRY_PAUSE = { unreadable: 2, refused: 15 } as const;
 const STATS_WITHIN: Millis = 1000;
 
 export class HubLink {
+  /** Whether the hub had no cluster at the last connect. False before the first. */
+  isSingle = false;
   readonly #deps: HubDeps;
   /** Null while disconnected. */
   #hub: HubRequests | null = null;
@@ -136,8 +138,8 @@ export class HubLink {
     while (!signal.aborted) {
       try {
         const connection = await this.#deps.connect();
-        const hub = new HubRequests(connection);
-        this.#hub = hub;
+        const hub = (this.#hub = new HubRequests(connection));
+        this.isSingle = !connection.info?.cluster;
         this.#deps.log("debug", "The service is connected to the hub");
         [wait, hasWarned] = [RETRY_FIRST, false];
         if (signal.aborted) await connection.close();
@@ -146,8 +148,7 @@ export class HubLink {
         await connection.closed();
         if (!signal.aborted) this.#deps.log("warn", "The service has lost the hub; trying again");
       } catch (error) {
-        const reason = messageOf(error);
-        if (!hasWarned) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
+        if (!hasWarned) this.#deps.log("warn", `The hub does not answer yet: ${messageOf(error)}`);
         hasWarned = true;
         // The start does not wait for an unreachable hub.
         greeted();

@@ -159,7 +159,7 @@ export class TokenDelivery {
     const [account, nats] = [this.#account, { tags: [CLOSED_TAG] }];
     const claims = { account, name: "", expires: 0, notBefore: 0, nats, disallowBearer: false };
     if (what.token !== "deleted") return what.sign(claims, closedLimits(what.limits));
-    // nats-server fails `/healthz` for the files of an account without JetStream, so it gets one byte.
+    // nats-server, which any cluster may contain, fails `/healthz` for files without JetStream.
     const { go = "", cluster } = this.#deps.hub.connection.info ?? {};
     return what.sign(claims, withStorage(what.limits, go.startsWith("go") || cluster ? 1 : 0));
   }
