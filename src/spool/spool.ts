@@ -231,7 +231,8 @@ export class Spool implements SenderOwner, HubOwner {
 
   /** Takes the place of a stand-in, whose messages it has copied. It continues its counts, so that no loss is forgotten. */
   succeed(standIn: Spool): void {
-    standIn.#heir = { spool: this, seq: this.queue.log.lastSeq };
+    // An unused queue is never synced.
+    standIn.#heir = { spool: this, seq: this.queue.isUnused ? 0 : this.queue.log.lastSeq };
     for (const reason of Object.keys(this.#discarded) as DiscardReason[])
       this.#discarded[reason] += standIn.#discarded[reason];
     Object.assign(this.#removed, standIn.#removed);

@@ -165,26 +165,47 @@ test("with sync: always, a flush that waits for a stand-in ends with it", async 
   await site.timeUntil("the flush", () => flush.hasEnded, 5 * MINUTE);
 });
 
-test("with sync: always, a flush waits until the folder has the messages of its stand-in", async (t) => {
-  skipWait(t);
-  const { site, card } = await restarted(t, Infinity, "sync: always", "linger: 30s");
-  const program = new ProgramClients(site.leaf, () => true).of();
-  const syncs: (() => void)[] = [];
-  const { mock } = t.mock.method(card, "sync", (_: string, done: (error: null) => void) => {
-    syncs.push(() => done(null));
+for (const when of ["before", "after"])
+  test(`with sync: always, a flush ${when} the end of a stand-in waits until the folder has its messages`, async (t) => {
+    skipWait(t);
+    const { site, card } = await restarted(t, Infinity, "sync: always", "linger: 30s");
+    const program = new ProgramClients(site.leaf, () => true).of();
+    const syncs: (() => void)[] = [];
+    const { mock } = t.mock.method(card, "sync", (_: string, done: (error: null) => void) => {
+      syncs.push(() => done(null));
+    });
+    site.line.isOn = true;
+    await site.connect();
+    program.publish("t.a", site.body(++site.published));
+    const flush = { hasEnded: false };
+    const startFlush = (): void => void program.flush().then(() => (flush.hasEnded = true));
+    if (when === "before") startFlush();
+    card.failures = 0;
+    await site.timeUntil("the folder", () => site.spool.error === "", MINUTE);
+    if (when === "after") startFlush();
+    await run(SECOND);
+    equal(flush.hasEnded, false);
+    mock.restore();
+    for (const sync of syncs) sync();
+    await site.timeUntil("the flush", () => flush.hasEnded, MINUTE);
   });
+
+test("with sync: always, a flush ends if its stand-in and the folder are both empty", async (t) => {
+  skipWait(t);
+  const { site, card } = await restarted(t, 0, "sync: always");
   site.line.isOn = true;
-  await site.connect();
+  await site.drain(5 * MINUTE);
+  await finished(site.leaf.stop());
+  card.failures = Infinity;
+  await site.startLeaf();
+  const program = new ProgramClients(site.leaf, () => true).of();
   program.publish("t.a", site.body(++site.published));
   const flush = { hasEnded: false };
   void program.flush().then(() => (flush.hasEnded = true));
+  await site.drain(5 * MINUTE);
+  deepEqual([site.seen.count, flush.hasEnded], [4, false]);
   card.failures = 0;
-  await site.timeUntil("the folder", () => site.spool.error === "", MINUTE);
-  await run(SECOND);
-  equal(flush.hasEnded, false);
-  mock.restore();
-  for (const sync of syncs) sync();
-  await site.timeUntil("the flush", () => flush.hasEnded, MINUTE);
+  await site.timeUntil("the flush", () => flush.hasEnded, 5 * MINUTE);
 });
 
 test("the office lists a device whose own stream refuses writes, until that ends", async (t) => {

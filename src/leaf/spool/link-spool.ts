@@ -23,6 +23,7 @@ import {
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
 import {
+  copyOldest,
   RECEIPT,
   type Spool,
   type SpoolRecord,
@@ -302,6 +303,17 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** The last sequence that came from this link, or 0. */
   writtenBy(link: Link): number {
     return link === this.#writer ? this.spool.queue.log.lastSeq : (this.#written.get(link) ?? 0);
+  }
+
+  /** Moves the messages of a stand-in here. The next flush of its publishers waits for the copies. */
+  takeOver(standIn: LinkSpool): void {
+    const [{ spool }, { queue }] = [this, standIn.spool];
+    for (let last = copyOldest(queue, spool); last > 0; last = copyOldest(queue, spool))
+      queue.removeRange(0, last);
+    spool.succeed(standIn.spool);
+    if (spool.queue.isUnused) return;
+    for (const link of this.server.engine.links.values())
+      if (standIn.writtenBy(link) > 0) this.#written.set(link, spool.queue.log.lastSeq);
   }
 
   claims(source: Link | null, m: Message): boolean {

@@ -1,6 +1,6 @@
 /** The spools of a running server: applies configurations, and gives each leaf link its spool. */
 import type { ClosedState, Link, Millis } from "../../core/index.ts";
-import { copyOldest, Spool, type SpoolEvent } from "../../spool/index.ts";
+import { Spool, type SpoolEvent } from "../../spool/index.ts";
 import type { EventSpool, NamedDiscard } from "../program/events.ts";
 import { ServerSpoolHost } from "./host.ts";
 import { withIdentity } from "./identity.ts";
@@ -114,12 +114,9 @@ export class SpoolService {
     let isCommitted = false;
     try {
       const plan = this.#store.without(standIns, () => this.plan(configured, standIns));
-      const heirs = new Map([...plan].map(([wanted, { spool }]) => [keyOf(wanted), spool]));
+      const heirs = new Map([...plan].map(([wanted, heir]) => [keyOf(wanted), heir]));
       // The new spools have no limits until the commit, so all messages fit.
-      for (const { wanted, spool } of standIns) {
-        const heir = heirs.get(keyOf(wanted));
-        if (heir !== undefined) handOver(spool, heir);
-      }
+      for (const standIn of standIns) heirs.get(keyOf(standIn.wanted))?.takeOver(standIn);
       this.commit(configured, plan);
       isCommitted = true;
       this.#server.drive(() => {
@@ -296,13 +293,6 @@ const eventSpool = ({ remoteId, account, peer }: LinkSpool): EventSpool => ({
   account,
   peer,
 });
-
-function handOver(standIn: Spool, heir: Spool): void {
-  const { queue } = standIn;
-  for (let last = copyOldest(queue, heir); last > 0; last = copyOldest(queue, heir))
-    queue.removeRange(0, last);
-  heir.succeed(standIn);
-}
 
 const keyOf = ({ remote, owner }: WantedSpool): string =>
   remote?.identity ?? JSON.stringify([owner.account, ...owner.peers]);
