@@ -484,6 +484,8 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   /** A new stream is synced at once, and gets its mark afterwards. A consumer's mark can come first. */
   protected override hasBeenSynced(): boolean {
+    // An unreadable sector may hide the name.
+    if (this.log.index.segments.some(({ hasBadSector }) => hasBadSector)) return true;
     return this.place.disk.size(`${this.place.folder}/${MARK_FILE}`) > 0;
   }
 

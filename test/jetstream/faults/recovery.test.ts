@@ -394,6 +394,18 @@ test("a power cut during a create never leaves the stream offline", () => {
   deepEqual(outcomes, new Set(["created", "stream not found"]));
 });
 
+test("an empty stream without a mark is offline if the sector with its name is unreadable", () => {
+  const h = new Harness();
+  h.addStream({ description: "x".repeat(4096) });
+  h.clock.wait((done) => h.js.stop(done));
+  for (const path of filesOf(h).keys()) {
+    if (path.endsWith(".log")) h.disk.breakSector(path, 0);
+    else h.disk.remove(path, ignore);
+  }
+  h.restart({ kill: true });
+  equal(h.api("STREAM.INFO.S").error?.err_code, OFFLINE);
+});
+
 const NOT_ONLY_ZEROS: Record<string, (t: TestContext) => Harness> = {
   "hold only the byte 165": () => overwritten(0xa5),
   "hold only zeros, except for those of a consumer": () => overwritten(0, /consumers/),
