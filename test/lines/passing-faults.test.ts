@@ -31,6 +31,7 @@ async function restarted(t: TestContext, failures: number, spool = "", remote = 
     up: 1000,
     roundTrip: 100,
     remote,
+    stream: { allow_batched: true },
     spool: `store: file, dir: spool\n${spool}`,
     openDisk: () => Promise.resolve(card),
   });
