@@ -1,4 +1,4 @@
-/** A `$share` group runs each job once, however long its members take. */
+/** A `$share` group gives each job to one member, however long that member takes. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { MqttSite, type Worker } from "./mqtt-site.ts";
@@ -13,8 +13,17 @@ const WINDOW = "max_ack_pending: 8";
 const NEVER = Infinity;
 const ONE_AT_A_TIME = { v5: true, properties: bytes(0x21) + u16(1) };
 
+const NO_REPEATS = 'server_metadata { "frond.mqtt_repeat": "false" }';
+/** Each has a backlog of minutes. Only MQTT 3's repeat limits the time for one job. */
+const SLOW = [
+  ["MQTT 3", {}, 25 * SECOND, ""],
+  ["MQTT 3 without repeats", {}, 45 * SECOND, NO_REPEATS],
+  ["Receive Maximum 1", ONE_AT_A_TIME, 45 * SECOND, ""],
+] as const;
+
 const sorted = (...lists: number[][]): number[] => lists.flat().sort((a, b) => a - b);
 const gotBy = (workers: Worker[]): number[] => sorted(...workers.map(({ got }) => got));
+const heldBy = (workers: Worker[]): number[] => sorted(...workers.map(({ held }) => held));
 
 async function windowOf(site: MqttSite): Promise<number> {
   const list = await new Client(site.server("hub")).api("CONSUMER.LIST.$MQTT_msgs");
@@ -26,14 +35,11 @@ for (const places of [
   ["a", "b", "b"],
   ["hub", "a", "b"],
 ])
-  for (const [kind, login] of [
-    ["MQTT 3", {}],
-    ["Receive Maximum 1", ONE_AT_A_TIME],
-  ] as const)
+  for (const [kind, login, pace, more] of SLOW)
     test(`slow members at ${places.join(", ")} get each job once (${kind})`, async (t) => {
-      const site = await MqttSite.start(t, places, WINDOW);
+      const site = await MqttSite.start(t, places, WINDOW, more);
       const workers: Worker[] = [];
-      for (const place of places) workers.push(await site.worker(place, GROUP, 45 * SECOND, login));
+      for (const place of places) workers.push(await site.worker(place, GROUP, pace, login));
       const jobs = await site.publish(16);
       await run(13 * MINUTE);
       deepEqual(gotBy(workers), jobs);
@@ -41,15 +47,12 @@ for (const places of [
     });
 
 for (const place of ["hub", "a"])
-  for (const [kind, login] of [
-    ["MQTT 3", {}],
-    ["Receive Maximum 1", ONE_AT_A_TIME],
-  ] as const)
+  for (const [kind, login, pace, more] of SLOW)
     test(`a single slow member at ${place} gets its backlog once and in order (${kind})`, async (t) => {
-      const site = await MqttSite.start(t, [place], WINDOW);
-      const worker = await site.worker(place, GROUP, 40 * SECOND, login);
+      const site = await MqttSite.start(t, [place], WINDOW, more);
+      const worker = await site.worker(place, GROUP, pace, login);
       const jobs = await site.publish(20);
-      await run(14 * MINUTE);
+      await run(16 * MINUTE);
       deepEqual(worker.got, jobs);
     });
 
@@ -64,7 +67,7 @@ for (const [from, to] of [
     const jobs = await site.publish(10);
     const other = await site.worker(to, GROUP, 0);
     await run(5 * MINUTE);
-    deepEqual([leaver.got, other.got], [jobs, []]);
+    deepEqual([leaver.held, other.got], [jobs, []]);
     leaver.leave();
     await run(SECOND);
     deepEqual(sorted(other.got), jobs);
@@ -76,7 +79,7 @@ test("the jobs of a member whose server falls silent go to another within 30 s",
   const jobs = await site.publish(10);
   const other = await site.worker("hub", GROUP, 0);
   await run(2 * MINUTE);
-  deepEqual([lost.got, other.got], [jobs, []]);
+  deepEqual([lost.held, other.got], [jobs, []]);
   site.lineOf("a").isOn = false;
   await run(31 * SECOND);
   deepEqual(sorted(other.got), jobs);
@@ -89,7 +92,7 @@ test("an outage of the link moves no job between the members of one server", asy
   await run(SECOND);
   site.lineOf("a").up.stall(45 * SECOND);
   await run(3 * MINUTE);
-  deepEqual(gotBy(workers), jobs);
+  deepEqual(heldBy(workers), jobs);
 });
 
 for (const [stuckAt, place] of [
@@ -112,8 +115,8 @@ for (const [stuckAt, place] of [
       const working = await site.worker(place, GROUP, 10);
       jobs.push(...(await site.publish(100)));
       await run(3 * MINUTE);
-      deepEqual(gotBy([...stuck, working]), jobs);
-      ok(stuck.every(({ got }) => got.length <= 8));
+      deepEqual(heldBy([...stuck, working]), jobs);
+      ok(stuck.every(({ held }) => held.length <= 8));
       for (const worker of stuck) worker.leave();
       await run(MINUTE);
       deepEqual(sorted(working.done), jobs);
@@ -145,6 +148,28 @@ for (const [from, to] of [
     deepEqual(other.got, []);
     await run(3 * SECOND);
     deepEqual(sorted(other.got), jobs);
+  });
+
+test("an MQTT 3 member that acknowledges nothing gets its jobs again, and no other member does", async (t) => {
+  const site = await MqttSite.start(t, []);
+  const worker = await site.worker("hub", GROUP, NEVER);
+  await site.publish(2);
+  const other = await site.worker("hub", GROUP, 0);
+  await run(65 * SECOND);
+  deepEqual([worker.got, other.got], [[1, 2, 1, 2, 1, 2], []]);
+});
+
+for (const failing of [[1], [2, 3], [30], [60]])
+  test(`a busy MQTT 3 member gets only the jobs again that it has skipped: ${failing.join(", ")}`, async (t) => {
+    const site = await MqttSite.start(t, []);
+    const worker = await site.worker("hub", GROUP, 400);
+    for (const job of failing) worker.failing.add(job);
+    const jobs = await site.publish(60);
+    await run(28 * SECOND);
+    deepEqual(worker.got, jobs);
+    jobs.push(...(await site.publish(10)));
+    await run(28 * SECOND);
+    deepEqual([sorted(worker.got), sorted(worker.done)], [sorted(jobs, failing), jobs]);
   });
 
 test("with ack_wait, a single MQTT 3 member gets an open job again", async (t) => {

@@ -89,6 +89,8 @@ export class Worker {
   /** Every job that has arrived, with repeats. */
   readonly got: number[] = [];
   readonly done: number[] = [];
+  /** It fails at these jobs once, and asks for a retry by not acknowledging them. */
+  readonly failing = new Set<number>();
   readonly #client: Client;
   readonly #pace: number;
   #freeAt = 0;
@@ -106,8 +108,9 @@ export class Worker {
     this.#readJobs();
   }
 
-  get open(): number[] {
-    return this.got.filter((job) => !this.done.includes(job));
+  /** Every job that has arrived, without repeats. */
+  get held(): number[] {
+    return [...new Set(this.got)];
   }
 
   leave(): void {
@@ -125,7 +128,7 @@ export class Worker {
       if (this.#pace === Infinity) continue;
       this.#freeAt = Math.max(this.#freeAt, clock.now) + this.#pace;
       clock.after(this.#freeAt - clock.now, () => {
-        if (this.#hasLeft) return;
+        if (this.#hasLeft || this.failing.delete(Number(job))) return;
         this.done.push(Number(job));
         client.send(mqtt.packet(0x40, `${high}${low}`));
       });

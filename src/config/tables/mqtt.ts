@@ -60,7 +60,7 @@ export const MQTT = defineSchema<MqttOptions>({
       duration("ack_wait"),
       0,
       "hot",
-      "Time until an unacknowledged delivery is repeated. 0 means 30 s, and never in a `$share` group.",
+      "Time until an unacknowledged delivery is repeated. 0 means 30 s. Only if it is set, a `$share` group repeats it to another member.",
       "ackwait",
     ),
     max_ack_pending: row(

@@ -15,6 +15,7 @@ import { sendAck } from "../packets/writer.ts";
 import { QueueMemory } from "../queue-memory.ts";
 import type { Receipt } from "../store/feed.ts";
 import type { Progress } from "../store/session-record.ts";
+import { JobTurns, type Turn } from "./job-turns.ts";
 import { TopicOrder } from "./topic-order.ts";
 
 /** The distance between the identifiers of a message's copies for overlapping filters. */
@@ -37,6 +38,8 @@ export class OutgoingPublish {
   isDuplicate = false;
   /** When it was last sent. Infinity while its PUBREL waits for the session record. */
   sentAt: Millis = Infinity;
+  /** Set for an open job of a shared subscription, if the client uses MQTT 3. */
+  turn: Turn | null = null;
   /** The subject, if it is a retained message. */
   retained: Latin1 = "";
   /** Its subscription. A delivery that has not been sent ends with it. */
@@ -69,6 +72,7 @@ export class Outgoing {
   readonly #waiting = new Fifo<OutgoingPublish>();
   /** By packet identifier, in the order of their last transmission. */
   readonly #inFlight = new Map<number, OutgoingPublish>();
+  readonly #turns = new JobTurns();
   #inFlightBytes = 0;
   #qos2InFlight = 0;
   /** Completed copies that the feed's floor has not passed yet. */
@@ -129,6 +133,7 @@ export class Outgoing {
     const delivery = this.#inFlight.get(id);
     if (delivery?.qos !== qos) return;
     if (qos === 2) this.#qos2InFlight--;
+    if (delivery.turn !== null) this.#turns.acknowledged(delivery.turn, this.#context.engine.now);
     this.#inFlight.delete(id);
     this.#inFlightBytes -= sizeOf(delivery);
     delivery.onRead?.(true);
@@ -260,6 +265,7 @@ export class Outgoing {
     delivery.sentAt = engine.now;
     // MQTT 5 allows a repeat only after a reconnect.
     if (!isV5 && this.#timer.at === 0) this.#timer.set(engine.now + host.settings.ackWait);
+    if (!isV5 && delivery.copy === SHARED_COPY) delivery.turn = this.#turns.append(delivery.turn);
     if (message === null) {
       sendAck(engine, link, PUBREL, id);
       return true;
@@ -285,15 +291,17 @@ export class Outgoing {
   }
 
   #repeat(now: Millis): void {
-    const { ackWait, hasAckWait, repeats } = this.#context.host.settings;
+    const { ackWait, repeats } = this.#context.host.settings;
     // A client that has not read the first transmission gains nothing from a second.
     const isBacklogged = this.#client.link.queued > 0;
     let next = now + ackWait;
     const due: OutgoingPublish[] = [];
+    let advancedAt = -Infinity;
     for (const delivery of this.#inFlight.values()) {
-      // A worker would run its job twice.
-      if (delivery.copy === SHARED_COPY && !hasAckWait) continue;
-      if (delivery.sentAt + ackWait > now) next = Math.min(next, delivery.sentAt + ackWait);
+      const { sentAt, turn } = delivery;
+      if (turn !== null) advancedAt = Math.max(advancedAt, turn.advancedAt);
+      const dueAt = (turn === null ? sentAt : Math.max(sentAt, advancedAt)) + ackWait;
+      if (dueAt > now) next = Math.min(next, dueAt);
       else if (repeats && !isBacklogged) due.push(delivery);
     }
     for (const delivery of due) {

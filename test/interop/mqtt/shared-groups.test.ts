@@ -38,7 +38,7 @@ test(
     stuck.client.stream.unpipe();
     stuck.client.stream.on("data", (chunk: Buffer) => (received += chunk.toString("latin1")));
     stuck.client.stream.resume();
-    const held = (): string[] => received.match(/(?<=job..<)\d+(?=>)/gs) ?? [];
+    const held = (): string[] => [...new Set(received.match(/(?<=job..<)\d+(?=>)/gs))];
 
     const jobs = numbers(40);
     const office = await Device.connect(t, b);
