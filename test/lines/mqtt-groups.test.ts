@@ -123,6 +123,18 @@ for (const [stuckAt, place] of [
       equal(await windowOf(site), 8);
     });
 
+for (const stuckAt of [["hub"], ["hub", "a"]])
+  test(`stalled members at ${stuckAt.join(", ")} do not stop one that is further from the store`, async (t) => {
+    const site = await MqttSite.start(t, ["store", ...stuckAt, "b"], WINDOW);
+    const stuck: Worker[] = [];
+    for (const name of stuckAt) stuck.push(await site.worker(name, GROUP, NEVER));
+    const jobs = await site.publish(40);
+    await run(MINUTE);
+    const working = await site.worker("b", GROUP, 10);
+    await run(2 * MINUTE);
+    deepEqual(sorted(heldBy(stuck), working.got), jobs);
+  });
+
 test("a member that has stopped acknowledging gets no new jobs while another works", async (t) => {
   const site = await MqttSite.start(t, []);
   const stuck = await site.worker("hub", GROUP, NEVER);

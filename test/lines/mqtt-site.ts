@@ -17,17 +17,21 @@ export class MqttSite {
   #accept: Accept | undefined;
   #published = 0;
 
-  /** Starts the hub, and a leaf node for each other name. `block` goes into each `mqtt` block. */
+  /**
+   * Starts the hub, and a leaf node for each other name. `block` goes into each `mqtt` block.
+   * A leaf node named "store" has the store instead of the hub.
+   */
   static async start(t: TestContext, names: string[], block = "", more = ""): Promise<MqttSite> {
     const site = new MqttSite();
     t.after(() => {
       for (const line of site.#lines.values()) line.reset();
       return stopAll([...site.#servers.values()], site.#log);
     });
-    const hub = "jetstream { domain: hub }, leafnodes { port: 7422, no_advertise: true }";
+    const hub = "leafnodes { port: 7422, no_advertise: true }";
     const leaf = 'leafnodes { remotes: [{ url: "nats://hub:7422" }] }';
     for (const name of new Set(["hub", ...names])) {
-      const own = name === "hub" ? hub : leaf;
+      const hasStore = name === (names.includes("store") ? "store" : "hub");
+      const own = (name === "hub" ? hub : leaf) + (hasStore ? "\njetstream { domain: hub }" : "");
       await site.#start(name, `${own}\n${more}\nmqtt { port: 1883, js_domain: hub\n${block}\n}`);
     }
     await run(5 * SECOND);

@@ -75,6 +75,8 @@ export class ShareGroup {
   readonly #readers = new Set<GroupReader>();
   /** The acknowledgement subjects of the messages that stay in the consumer, by sequence. */
   readonly #held = new Map<number, string>();
+  /** A delivery goes from one link to another only once, so that it cannot circle between servers. */
+  #lastForwarded = 0;
   #hasWarned = false;
 
   private constructor(store: Store, deliverSubject: Latin1) {
@@ -179,11 +181,16 @@ export class ShareGroup {
     const { port } = store.context;
     const remote = this.#remoteMembers();
     if (remote.length === 0) return false;
+    const onward = remote.filter(({ link }) => link !== source);
+    const { consumerSeq } = deliveryInfo;
     if (source?.kind.isServer === true) {
-      answer(store, ackSubject, false);
-      return true;
+      if (onward.length === 0 || consumerSeq <= this.#lastForwarded) {
+        answer(store, ackSubject, false);
+        return true;
+      }
+      this.#lastForwarded = consumerSeq;
     }
-    // A store prefers the members on its own server, so a returned message would only come back.
+    // Each server prefers its own members, so a returned message would never get beyond this server.
     const headerEnd = m.payloadStart + m.headerLength;
     const copy = {
       subject: this.#deliverSubject,
@@ -191,7 +198,7 @@ export class ShareGroup {
       header: m.headerLength === 0 ? null : copyOf(m.bytes, m.payloadStart, headerEnd),
       payload: copyOf(m.bytes, headerEnd, m.payloadStart + m.size),
     };
-    port.defer(() => port.publishTo(store.account, remote, copy));
+    port.defer(() => port.publishTo(store.account, onward, copy));
     return true;
   }
 
