@@ -936,8 +936,8 @@ interface MqttInput {
     /** The user assumed for MQTT clients that send no credentials. */
     readonly noAuthUser?: string | null | undefined;
     /**
-     * Time until an unacknowledged delivery is repeated. 0 means 30 s, and never in a `$share` group.
-     * Default: `0s`.
+     * Time until an unacknowledged delivery is repeated. 0 means 30 s. Only if it is set, a `$share`
+     * group repeats it to another member. Default: `0s`.
      */
     readonly ackWait?: number | string | undefined;
     /**

@@ -765,6 +765,8 @@ interface RemoteSpec {
     readonly maxPending: number | null;
     readonly pendingPolicy: "drop" | "pause" | "close" | null;
     readonly maxLag: Millis | null;
+    /** The remote has a spool, which sends nothing before the PONG that follows the hub's interest. */
+    readonly awaitsInterest?: boolean;
     /** A callback for every message that crosses the link, or null. */
     readonly filter: CrossingFilter | null;
     /**
