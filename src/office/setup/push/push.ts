@@ -252,15 +252,16 @@ async function applyPlan(
     const missing = own.filter(({ action }) => action === "send");
     if (missing.length === 0) continue;
     const patterns = missing.map(({ device }) => device.name);
-    const dataOf = (name: string): Buffer =>
-      Buffer.from(payloadsOf(name)[force ? "forced" : "guarded"]);
-    const data = patterns.map(dataOf).reduce((a, b) => (b.length > a.length ? b : a));
+    const textOf = (name: string): string => payloadsOf(name)[force ? "forced" : "guarded"];
+    const largest = patterns
+      .map(textOf)
+      .reduce((a, b) => (Buffer.byteLength(b) > Buffer.byteLength(a) ? b : a));
     const request = await sendRequest(fleet.api, {
       id,
       patterns,
       subject: CONFIG_SUBJECT,
-      data,
-      dataOf,
+      data: Buffer.from(largest),
+      dataOf: (name) => Buffer.from(textOf(name)),
     });
     for (const warning of request.warnings) warn(warning);
     sent += request.sent.length;
