@@ -1,7 +1,7 @@
 /** A fleet's groups with a real hub and device. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { serialOf } from "../../../src/fleet/contract/change.ts";
+import { serialOf, unverifiedChange } from "../../../src/fleet/contract/change.ts";
 import { DeviceConfig } from "../../../src/office/setup/device-config.ts";
 import { FleetFolder } from "../../../src/office/setup/folder.ts";
 import { Site } from "./site.ts";
@@ -72,5 +72,33 @@ test("groups", async (t) => {
     await site.lists("n-1", { config: 3 });
     deepEqual([running().split("\n")[0], serialOf(running())], ['SUBJECTS: [">"]', 3]);
     match(site.run("frond fleet push acme '*' --no-wait"), /to 0 devices/);
+  });
+
+  await t.test("one request carries each device's own text", async () => {
+    const last = await sent();
+    for (const [seq, name] of [
+      [last - 1, "s-1"],
+      [last, "s-2"],
+    ] as const) {
+      const { message } = await site.api("STREAM.MSG.GET.FLEET_COMMANDS", { seq });
+      const change = unverifiedChange(Buffer.from(message.data, "base64").toString());
+      match(message.subject, new RegExp(name));
+      match(change?.config ?? "", new RegExp(`server_name: "${name}"\n$`));
+    }
+  });
+
+  await t.test(
+    "a replacement gets its group's text, and another group's fault stops nothing",
+    () => {
+      site.write("acme/groups/north.conf", "{{");
+      site.run("frond fleet revoke acme s-1; frond fleet issue acme s-1 --replace");
+      const text = site.run("tar -xOf acme/devices/s-1.tar config/device.conf");
+      match(text, /^SUBJECTS: \[">"\][^]*server_name: "s-1"\n/);
+    },
+  );
+
+  await t.test("create compares hub.conf with a device.conf that needs a group", () => {
+    site.edit("acme/device.conf", "tls://", "wss://");
+    match(site.run("frond fleet create acme"), /the hub has no websocket block/);
   });
 });
