@@ -16,8 +16,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # The emulator builds the code cache of the arm64 executables.
-      - run: apt-get update && apt-get install -y --no-install-recommends qemu-user libstdc++6-arm64-cross libatomic1-arm64-cross
+      # The emulator builds the code cache of the arm64 executables, and binutils strips them.
+      - run: apt-get update && apt-get install -y --no-install-recommends binutils-aarch64-linux-gnu qemu-user libstdc++6-arm64-cross libatomic1-arm64-cross
       - run: git config --global --add safe.directory "*"
       - run: npm ci --ignore-scripts
       - run: npm run release -- "$GITHUB_REF_NAME"
