@@ -105,9 +105,18 @@ function commandSections(command, name, shared, anchor) {
   return [
     `### \`${usage}\``,
     sentences.join(" "),
+    ...exampleOf(command),
     ...(own.length > 0 ? [flagTable(own)] : []),
     ...below,
   ];
+}
+
+/** The example at the end of a command's `--help`, as a code block. @param {Command} command */
+function exampleOf(command) {
+  let help = "";
+  command.configureOutput({ writeOut: (text) => void (help += text) }).outputHelp();
+  const example = /^Example:\n {2}(.+)$/m.exec(help)?.[1];
+  return example === undefined ? [] : [`\`\`\`sh\n${example}\n\`\`\``];
 }
 
 /** @param {import("commander").Argument} argument */

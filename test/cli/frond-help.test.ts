@@ -19,3 +19,15 @@ test("each flag accepts the default that its help shows", () => {
   }
   ok(checked > 20);
 });
+
+test("each command of a fleet has an example, whose flags it accepts", () => {
+  const fleet = createProgram().commands.find((verb) => verb.name() === "fleet");
+  ok(fleet !== undefined && fleet.commands.length > 0);
+  for (const command of fleet.commands) {
+    let help = "";
+    command.configureOutput({ writeOut: (text) => void (help += text) }).outputHelp();
+    const words = /^Example:\n {2}(?:sudo )?frond fleet (.+)$/m.exec(help)?.[1]?.split(" ") ?? [];
+    deepEqual(words[0], command.name());
+    deepEqual(command.exitOverride().parseOptions(words.slice(1)).unknown, []);
+  }
+});

@@ -59,7 +59,8 @@ export function addFleet(program: Command): void {
 An ordinary login reads the streams of frond fleet init. The roster of a Frond hub is reached as for
 frond links; with a user of the system account, the rosters of all cluster members are combined.
 The exit code is 1 if a listed device is offline, if --silent lists any, or if something is unknown.`,
-    );
+    )
+    .addHelpText("after", "\nExample:\n  frond fleet ls pump --offline");
   let note = "";
   program.hook("preSubcommand", (_, command) => {
     if (command === fleet) note = preferFilter(fleet, list, program.args.slice(1));
@@ -87,7 +88,8 @@ The roster of a Frond hub forgets only an offline device, and needs a user of th
 which reaches all cluster members, or write access to one hub's store_dir. The monitoring port
 cannot change anything. The spool that a template has made for the device is deleted.
 The login stays valid, and a device that uses it is listed again. See frond fleet revoke.`,
-    );
+    )
+    .addHelpText("after", "\nExample:\n  frond fleet forget pump-1");
   forget.action(async (name: string, flags: ForgetFlags) => {
     const streams = await import("./streams/run.ts");
     const to = target(forget);

@@ -20,7 +20,8 @@ export function addStreamCommands(fleet: Command): void {
     .option("--max-bytes <size>", "Limit on the size of all stored commands", byteSize)
     .option("--results-max-bytes <size>", "Limit on the size of all stored results", byteSize)
     .option("--replicas <number>", "Copies of each stream (default: 3 if the hub can)", countOf)
-    .option("--subjects <subject...>", "A device's commands (default: commands.{{name()}}.>)");
+    .option("--subjects <subject...>", "A device's commands (default: commands.{{name()}}.>)")
+    .addHelpText("after", "\nExample:\n  frond fleet init pump-1 pump-2 --max-age 3d");
   // Imported lazily, so that other commands do not load the server's code.
   init.action(async (names: string[], flags: InitOptions) =>
     (await import("./run.ts")).init(
@@ -38,7 +39,8 @@ export function addStreamCommands(fleet: Command): void {
       "--replicas <number>",
       "Copies of each consumer (default: the stream's, or 1 above 1,000 devices)",
       countOf,
-    );
+    )
+    .addHelpText("after", "\nExample:\n  frond fleet add --names devices.txt");
   add.action(async (names: string[], flags: AddOptions & { names?: string }) =>
     (await import("./run.ts")).add(target(add), await readNames(names, flags.names), flags),
   );
@@ -51,7 +53,8 @@ export function addStreamCommands(fleet: Command): void {
     .option("--port <port>", "The port to listen on, or 0 for any", countOf, DEFAULT_PORT)
     .option("--readings", "Also show and chart the readings, and watch for silent sensors")
     .addOption(ignoreOption("--readings"))
-    .option("--allow-host <name...>", "The host names under which a proxy serves the pages");
+    .option("--allow-host <name...>", "The host names under which a proxy serves the pages")
+    .addHelpText("after", "\nExample:\n  frond fleet serve --readings");
   serve.action(async (flags: ServeFlags) => (await import("./run.ts")).serve(target(serve), flags));
 }
 
@@ -82,7 +85,8 @@ function addReadings(fleet: Command): void {
       new Option("--csv", "Print all readings, with one row for each value").conflicts("json"),
     )
     .option("--since <time>", "With --csv: published since this age or date (UTC)", moment)
-    .option("--until <time>", "With --csv: published before this age or date (UTC)", moment);
+    .option("--until <time>", "With --csv: published before this age or date (UTC)", moment)
+    .addHelpText("after", "\nExample:\n  frond fleet readings pump-1 tank.level --csv --since 7d");
   readings.action(async (name: string, subject: string, flags: ReadingsFlags) => {
     const { printCsv, printReadings } = await import("../readings/print.ts");
     await (flags.csv === true ? printCsv : printReadings)(target(readings), name, subject, flags);
@@ -106,7 +110,11 @@ function addRequestCommands(fleet: Command): void {
     .option("--answer-timeout <duration>", "A program's time to answer (default: 10m)", duration)
     .option("--no-answer", "Hand it once to a subscriber that never answers, such as a lamp")
     .option("--no-wait", "Print the ID, and do not wait")
-    .option(...json);
+    .option(...json)
+    .addHelpText(
+      "after",
+      "\nExample:\n  frond fleet request 'pump-*' valve close --id shut --ttl 1d",
+    );
   request.action(async () =>
     (await import("./requests.ts")).request(
       target(request),
@@ -119,7 +127,8 @@ function addRequestCommands(fleet: Command): void {
     .description("Print the states and answers of a request; exit with 0 if all are done")
     .argument("<id>", "The request's ID")
     .option("--wait", "Wait until it has ended at all devices")
-    .option(...json);
+    .option(...json)
+    .addHelpText("after", "\nExample:\n  frond fleet result shut --wait");
   result.action(async (id: string, flags: ResultFlags) =>
     (await import("./requests.ts")).result(target(result), id, flags),
   );
@@ -128,7 +137,8 @@ function addRequestCommands(fleet: Command): void {
     .description("Withdraw a request where the hub has not sent it")
     .argument("<id>", "The request's ID")
     .option("--force", "Also stop repeating it to devices that have not acknowledged it")
-    .option(...json);
+    .option(...json)
+    .addHelpText("after", "\nExample:\n  frond fleet cancel shut");
   cancel.action(async (id: string, flags: ResultFlags) =>
     (await import("./requests.ts")).cancel(target(cancel), id, flags),
   );
@@ -140,7 +150,8 @@ function addRequestCommands(fleet: Command): void {
       "Also delete the results of requests that ended this long ago",
       duration,
     )
-    .option("--include-open", "Also delete old answers of requests that are still open elsewhere");
+    .option("--include-open", "Also delete old answers of requests that are still open elsewhere")
+    .addHelpText("after", "\nExample:\n  frond fleet prune --results 1d");
   prune.action(async (flags: PruneOptions) =>
     (await import("./requests.ts")).prune(target(prune), flags),
   );
