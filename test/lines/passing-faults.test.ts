@@ -40,7 +40,7 @@ async function restarted(t: TestContext, failures: number, spool = "", remote = 
   await run(SECOND);
   await finished(site.leaf.stop());
   card.failures = failures;
-  await site.startLeaf();
+  await finished(site.startLeaf());
   return { site, card };
 }
 
@@ -77,7 +77,7 @@ test("all folders share one wait at the start, which a lasting fault does not pr
   // Each round takes a second.
   const { retries } = retriesWith(() => SECOND * (owners[0]?.attempts ?? 0));
   for (const owner of owners) retries.watch(owner);
-  await retries.atStart();
+  await finished(retries.atStart());
   deepEqual(
     owners.map(({ attempts }) => attempts),
     [3, 2, 3],

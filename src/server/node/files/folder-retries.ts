@@ -5,10 +5,10 @@
  * 1. At the start, for `START_WAIT`, before a listener or link can give a stand-in any work.
  * 2. Afterwards on a timer, whose pauses grow with the age of the fault, and at each reload.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { type LogLevel, messageOf, type Millis } from "../../../core/index.ts";
 import type { Clock } from "../../../leaf/runtime/clock.ts";
 import type { StandIns } from "../../../leaf/spool/slot.ts";
+import { setTimeout } from "../../../transports/timers.ts";
 
 const START_WAIT: Millis = 3000;
 const START_PAUSE: Millis = 250;
@@ -52,7 +52,7 @@ export class FolderRetries {
     for (let left = START_WAIT / START_PAUSE; left > 0 && clock.now() < end; left--) {
       await this.tryNow();
       if (this.#failed().length === 0 || this.#server.isStopping) return;
-      await sleep(START_PAUSE);
+      await new Promise((resolve) => setTimeout(resolve, START_PAUSE));
     }
   }
 
