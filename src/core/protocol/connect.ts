@@ -60,6 +60,7 @@ export const LEAF_CONNECT = struct("server.leafConnectInfo", {
   isolate: bool,
   compress_mode: string,
   gateway: string,
+  go: string,
 });
 
 export const ROUTE_CONNECT = struct("server.connectInfo", {

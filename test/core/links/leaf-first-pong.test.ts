@@ -53,7 +53,7 @@ function beforePong(rig: Rig, link: Link): string {
 for (const [name, go, rest] of [
   ["a Frond", FROND, "PING\r\n"],
   ["an unknown peer that asks with its login", null, "PING\r\n"],
-  ["an unknown peer that asks with its interest", null, "LS+ a\r\nPING\r\nPING\r\n"],
+  ["a Frond that asks twice", FROND, "LS+ a\r\nPING\r\nPING\r\n"],
 ] as const) {
   test(`a hub answers ${name} after its whole interest`, () => {
     const rig = busyServer();
@@ -62,6 +62,20 @@ for (const [name, go, rest] of [
     equal(count(rig.textOf(link.id), "PONG"), count(rest, "PING"));
   });
 }
+
+test("a Frond without compression names its kind in CONNECT, however late its PING comes", () => {
+  const login = (go: string): string => {
+    const leaf = new Rig();
+    return leaf.textOf(dial(leaf, { go }, false).id);
+  };
+  ok(!login(NATS_SERVER).includes('"go"'));
+  const rig = busyServer();
+  const link = rig.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, rig.now);
+  rig.send(link, `${login(FROND)}LS+ a\r\n`);
+  pass(rig, 1000);
+  rig.send(link, "PING\r\n");
+  equal(count(beforePong(rig, link), "LS+ orders."), SUBJECTS);
+});
 
 test("a leaf answers a Frond hub after its whole interest", () => {
   const rig = busyServer();
@@ -75,7 +89,7 @@ for (const go of [NATS_SERVER, null]) {
   test(`a nats-server's keepalive is answered during a long interest, with go ${go}`, () => {
     const rig = busyServer();
     const link = accept(rig, go, "LS+ $LDS.x\r\n");
-    pass(rig, 1000);
+    // A thin or stalled line delivers the PING together with the interest.
     rig.send(link, "PING\r\n");
     const text = rig.textOf(link.id);
     deepEqual([count(text, "PONG"), count(text, "LS+ orders.") < SUBJECTS], [1, true]);

@@ -310,8 +310,9 @@ export class LeafAcceptor {
     leaf.isolated = fields.bool("isolate") === true || this.#engine.options.leaf.isolated;
     leaf.isSpoke = fields.bool("is_hub") === true;
     const mode = fields.string("compress_mode");
-    // Without a negotiation, derive the mode that monitoring shows from CONNECT.
+    // Without a negotiation, CONNECT gives the peer's kind and the mode that monitoring shows.
     if (leaf.agreedCompression === null) {
+      leaf.peerKind = peerKindOf(fields.string("go"));
       leaf.assumedCompression = mode === "off" ? "off" : needsLabel(this.#engine, mode);
     }
   }

@@ -315,7 +315,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#adaptCompression(link);
     } else if (verb === "PING") {
       link.lastActivity = engine.now;
-      if (link.leaf !== null) link.paced?.initialInterest.pinged(link.leaf, engine.now);
+      if (link.leaf !== null) link.paced?.initialInterest.pinged(link.leaf);
       if (engine.hooks.holdsPong?.(link, () => this.#pong(link)) !== true) this.#pong(link);
       if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
     } else if (verb === "+OK" && link.paced !== null) link.paced.heldUpAt = engine.now;
@@ -453,7 +453,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       return;
     }
     link.lastActivity = engine.now;
-    link.paced?.initialInterest.received(end - start + LINE_BYTES, engine.now);
+    link.paced?.initialInterest.received(end - start + LINE_BYTES);
     const token = (k: number): Latin1 => latin1(bytes, tokens.starts[k] ?? 0, tokens.ends[k] ?? 0);
     const subject = token(0);
     const queue = count === 3 ? token(1) : "";

@@ -277,6 +277,9 @@ export class LeafSolicitor {
       compress_mode: leaf.compression,
       remote_account: link.account.name,
       protocol: leafProto(this.#engine),
+      // Without compression this side sends no INFO, which would name its kind.
+      go:
+        leaf.peerKind === "frond" && !S2_MODES.includes(leaf.compression) ? options.goVersion : "",
     };
     const json = JSON.stringify(members, (_, value: unknown) =>
       isEmpty(value) ? undefined : value,

@@ -5,12 +5,9 @@
  *
  * A nats-server needs no such order, and closes a link whose PONG is late. Its PONGs never wait.
  */
-import type { Millis } from "../../contract/contract.ts";
 import type { LeafState } from "../link/leaf-state.ts";
 import type { PacedOutput } from "./paced-output.ts";
 
-/** A nats-server sends its first PING a second after its interest. A spool sends it at once. */
-const PROMPT_PING: Millis = 500;
 const SENT = -1;
 
 export class InitialInterest {
@@ -18,8 +15,7 @@ export class InitialInterest {
   /** Where the interest ends in the outbox, or Infinity while it is being written there. */
   #end = SENT;
   #isAwaited = false;
-  /** When the peer's own interest began to arrive. */
-  #receivedAt: Millis = Infinity;
+  #hasPeerInterest = false;
 
   constructor(output: PacedOutput) {
     this.#output = output;
@@ -37,16 +33,18 @@ export class InitialInterest {
   }
 
   /** The peer has sent a line of interest. */
-  received(bytes: number, now: Millis): void {
-    this.#receivedAt = Math.min(this.#receivedAt, now);
+  received(bytes: number): void {
+    this.#hasPeerInterest = true;
     this.#output.window.interestArrived(bytes);
   }
 
-  /** The peer has sent a PING. Without compression, an accepted peer has not named its kind. */
-  pinged(leaf: LeafState, now: Millis): void {
-    const isUnknown = !leaf.solicited && leaf.agreedCompression === null;
-    const isPrompt = now - this.#receivedAt < PROMPT_PING;
-    this.#isAwaited ||= leaf.peerKind === "frond" || (isUnknown && isPrompt);
+  /**
+   * The peer has sent a PING. `interest_first` promises the order to any peer that asks with its
+   * CONNECT. A nats-server never does: its interest, at least `$LDS`, precedes its first PING.
+   */
+  pinged(leaf: LeafState): void {
+    const isWithLogin = !leaf.solicited && !this.#hasPeerInterest;
+    this.#isAwaited ||= leaf.peerKind === "frond" || isWithLogin;
   }
 
   /** Whether the PONGs that the link owes must wait. */

@@ -154,7 +154,7 @@ export function permitsInterest(leaf: LeafState, subject: Latin1): boolean {
 export const nameKeyOf = (name: string, cluster: string, account: string): string =>
   name === "" || account === "" ? "" : JSON.stringify([name, cluster, account]);
 
-/** The kind of a peer, from the `go` of its INFO. Frond names its JavaScript runtime there. */
+/** The kind of a peer, from the `go` of its INFO or CONNECT. Frond names its JavaScript runtime there. */
 export const peerKindOf = (go: string): LeafState["peerKind"] =>
   go === "" || go.startsWith("go") ? "nats-server" : "frond";
 
