@@ -99,14 +99,14 @@ async function writeCodeCache(arch, folder) {
   }
   const script = join(root, "scripts/package/code-cache.mjs");
   const [program, ...args] = [...emulator, pinnedNode(`linux-${arch}`), script, folder];
-  await withTrainingFleet(({ device, devicePort, hubMonitor }) =>
-    promisify(execFile)(program, [...args, String(devicePort), hubMonitor], {
+  await withTrainingFleet(async ({ device, devicePort, hubMonitor }) => {
+    await promisify(execFile)(program, [...args, String(devicePort), hubMonitor], {
       cwd: device,
       timeout: 300_000,
       // V8 rejects code that was compiled under other flags, which `NODE_OPTIONS` could set.
       env: { HOME: device, PATH: process.env["PATH"] },
-    }),
-  );
+    });
+  });
 }
 
 /**
