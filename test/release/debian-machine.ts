@@ -1,15 +1,7 @@
 /** A Debian machine with a real systemd, in `systemd-nspawn` and without access to a network. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statfsSync,
-  statSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { until } from "../support/until.ts";
@@ -19,6 +11,9 @@ const exec = promisify(execFile);
 /** Made once with debootstrap. Each run boots a copy. */
 const IMAGE = process.env["FROND_DEBIAN_IMAGE"] ?? join(ROOT, "build/debian-12");
 const PACKAGES = "systemd,systemd-sysv,dbus,iproute2,procps,libatomic1,zstd";
+const MAKE_IMAGE = `[ ! -e "$1" ] || exit 0
+  debootstrap --variant=minbase --include=${PACKAGES} bookworm "$2"
+  mv "$2" "$1"`;
 
 const works = (program: string, ...args: string[]) => spawnSync(program, args).status === 0;
 
@@ -51,15 +46,8 @@ export class DebianMachine {
   /** With `isResizable`, the machine has a file system of its own, for `setFreeSpace`. */
   async create({ isResizable = false } = {}): Promise<void> {
     mkdirSync(dirname(IMAGE), { recursive: true });
-    if (!existsSync(IMAGE)) {
-      await exec("debootstrap", [
-        "--variant=minbase",
-        `--include=${PACKAGES}`,
-        "bookworm",
-        this.root,
-      ]);
-      renameSync(this.root, IMAGE);
-    }
+    // The lock lets test files that run side by side share one image.
+    await exec("flock", [`${IMAGE}.lock`, "sh", "-ec", MAKE_IMAGE, "-", IMAGE, this.root]);
     if (isResizable) {
       mkdirSync(this.root);
       await exec("mount", ["--types", "tmpfs", "--options", "size=2g", "none", this.root]);
