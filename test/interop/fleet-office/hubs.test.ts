@@ -84,7 +84,21 @@ below("cancel withdraws only what the hub has not sent", async (o) => {
   await o.has("x", states);
   const { id } = await o.fleet.request("c", "valve");
   const overtaken = o.hooked((subject) => subject.includes("MSG.DELETE") && o.take("c"));
-  deepEqual(statesOf(await overtaken.cancel(id)), { c: "queued" });
+  deepEqual(statesOf(await overtaken.cancel(id)), { c: "unknown" });
+  const { stream_seq: seq } = (await o.consumer("c")).delivered;
+  await o.status("c", { store: { id: "c", seq, open: [seq] } });
+  await o.has(id, { c: "queued" });
+});
+
+// nats-server records the deletion of a pending message as its acknowledgement.
+below("a request that is lost on the line during its cancel ends as cancelled", async (o) => {
+  await o.fleet.request("a", "valve", "", ID);
+  const overtaken = o.hooked((subject) => subject.includes("MSG.DELETE") && o.receive("a"));
+  deepEqual(statesOf(await overtaken.cancel("x")), { a: "unknown" });
+  const seq = await o.publish("commands.a.next");
+  await o.take("a");
+  await o.status("a", { store: { id: "a", seq, consumer_seq: 2 } });
+  await o.has("x", { a: "cancelled" });
 });
 
 below("a request of another client can be read, pruned and cancelled", async (o) => {

@@ -7,7 +7,7 @@ import { cannot, FleetError } from "../errors.ts";
 import { nameIn } from "../subjects.ts";
 import { someOf } from "../words.ts";
 import { isOversized } from "./blocked.ts";
-import { isAheadOfConsumer, isLastAcked, isTaken, isUnsent } from "./judge.ts";
+import { isAheadOfConsumer, isTaken, isUnsent } from "./judge.ts";
 import { Ledger } from "./ledger.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
 import { noRequest } from "./results.ts";
@@ -70,18 +70,6 @@ async function awaitReplicas(api: JetStreamApi): Promise<void> {
 const isStray = ({ consumer, report }: Case): boolean =>
   consumer === undefined && report === undefined;
 
-/** Whether an idle consumer has since made one delivery, of this request, and the device has acknowledged it. */
-function hasTakenSince(before: Case["consumer"], { consumer, request }: Case): boolean {
-  if (!before || !consumer || before.num_ack_pending > 0 || consumer.num_ack_pending > 0)
-    return false;
-  const { consumer_seq, stream_seq } = consumer.delivered;
-  return (
-    consumer_seq === before.delivered.consumer_seq + 1 &&
-    stream_seq === request.seq &&
-    isLastAcked(consumer)
-  );
-}
-
 /** With `force`, it also deletes the requests that were sent and not acknowledged, and that may still run. */
 async function withdraw(api: JetStreamApi, ledger: Ledger, force = false): Promise<Survey> {
   const before = await survey(api, ledger);
@@ -118,17 +106,12 @@ async function withdraw(api: JetStreamApi, ledger: Ledger, force = false): Promi
   if (chosen.length === 0) return before;
   await Promise.all([awaitReplicas(api), ledger.update()]);
   for (const mark of marks) ledger.apply(mark);
-  const earlier = new Map(chosen.map((one) => [keyOf(one), one.consumer]));
-  const eventOf = (one: Case): "cancelled" | "taken" | "sent" => {
-    if (isUnsent(one) || isStray(one) || oversized.has(keyOf(one))) return "cancelled";
-    return hasTakenSince(earlier.get(keyOf(one)), one) ? "taken" : "sent";
-  };
   // The hub may have sent a request between the survey and the deletion.
   const notes = casesOf(await survey(api, ledger, true))
     .filter((one) => seqs.has(one.note.seq) && !one.isStored && one.note.event === "sent")
     .map((one): Note => ({
       ...one.note,
-      event: eventOf(one),
+      event: isUnsent(one) || isStray(one) || oversized.has(keyOf(one)) ? "cancelled" : "sent",
       withdrawn: stuck.has(keyOf(one)) || undefined,
     }));
   for (const note of notes) ledger.apply(note);

@@ -172,7 +172,7 @@ const isUnanswerable = ({ request: { name, subject }, report }: Facts): boolean 
       (text.includes(`${name}.${subject}"`) || text.includes(`"${subject}"`)),
   );
 
-export const isLastAcked = ({ delivered, ack_floor }: ConsumerInfo): boolean =>
+const isLastAcked = ({ delivered, ack_floor }: ConsumerInfo): boolean =>
   !(Date.parse(delivered.last_active ?? "") > Date.parse(ack_floor.last_active ?? ""));
 
 /** Whether the device got deliveries after the request that the hub has forgotten. No position proves anything then. */
