@@ -25,10 +25,10 @@ class Card extends MemoryDisk {
 }
 
 /** A leaf node that starts with a backlog of three messages and a fault. Its line is off. */
-async function restarted(t: TestContext, failures: number, spool = "", remote = "") {
+async function restarted(t: TestContext, failures: number, spool = "", remote = "", up = 1000) {
   const card = new Card();
   const site = await Site.start(t, {
-    up: 1000,
+    up,
     roundTrip: 100,
     remote,
     stream: { allow_batched: true },
@@ -150,6 +150,41 @@ test("a spool keeps the counts of what its stand-in has discarded", async (t) =>
     site.leaf.spools.service?.discards().map(({ count }) => count),
     [2],
   );
+});
+
+for (const limit of ["max_msgs: 200", "max_bytes: 20000"])
+  test(`a stand-in sends its messages before it returns to a folder that has reached ${limit}`, async (t) => {
+    skipWait(t);
+    const { site, card } = await restarted(t, 0, limit, "", 20);
+    site.publish(200);
+    await run(SECOND);
+    const inFolder = site.spool.msgs;
+    await finished(site.leaf.stop());
+    card.failures = Infinity;
+    await finished(site.startLeaf());
+    site.publish(inFolder - 10);
+    card.failures = 0;
+    site.line.isOn = true;
+    await site.timeUntil("the folder", () => site.spool.error === "", 5 * MINUTE);
+    await site.drain(5 * MINUTE);
+    equal(site.seen.count, 2 * inFolder - 10);
+  });
+
+test("a spool returns to its full folder while a sensor keeps its stand-in busy", async (t) => {
+  skipWait(t);
+  const { site, card } = await restarted(t, 0, "max_msgs: 50");
+  site.publish(50);
+  await finished(site.leaf.stop());
+  card.failures = Infinity;
+  await finished(site.startLeaf());
+  site.line.isOn = true;
+  await site.connect();
+  for (let n = 0; n < 400; n++) {
+    if (n === 100) card.failures = 0;
+    site.publish();
+    await run(50);
+  }
+  equal(site.spool.error, "");
 });
 
 test("with sync: always, a flush that waits for a stand-in ends with it", async (t) => {

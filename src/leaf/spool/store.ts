@@ -9,6 +9,7 @@ import {
   PURGE_FILE,
   readFolders,
   readSnapshot,
+  type Spool,
   type SpoolOwner,
   writeOwner,
 } from "../../spool/index.ts";
@@ -155,12 +156,14 @@ export class SpoolStore {
 
   /** The stand-ins that may end, and whose folders can be read now. It changes no file. */
   replaceable(): LinkSpool[] {
-    const canOpen = ({ disk, folder }: Entry): boolean =>
-      disk !== null &&
-      this.#canRead(disk, folder) &&
-      succeeds(() => readSnapshot(this.#host, disk, folder));
+    const canTakeOver = ({ linked: { spool }, disk, folder }: Entry): boolean => {
+      if (disk === null || !this.#canRead(disk, folder)) return false;
+      let mayJoin = false;
+      succeeds(() => (mayJoin = mayJoinBacklog(spool, readSnapshot(this.#host, disk, folder))));
+      return mayJoin;
+    };
     return this.#standIns()
-      .filter((entry) => mayEnd(entry) && canOpen(entry))
+      .filter((entry) => mayEnd(entry) && canTakeOver(entry))
       .map(({ linked }) => linked);
   }
 
@@ -550,6 +553,16 @@ export class SpoolStore {
 /** A stand-in keeps its messages while its link is down, and while their times may still be corrected. */
 const mayEnd = ({ linked: { spool, link } }: Entry): boolean =>
   spool.queue.count === 0 || (link !== null && spool.times?.holds(false) !== true);
+
+/** A stand-in goes on sending while its unsent messages would take the folder's backlog above a limit. */
+function mayJoinBacklog({ state, settings }: Spool, backlog: Spool["queue"]): boolean {
+  const fits = (amount: number, limit: number): boolean => limit === 0 || amount <= limit;
+  return (
+    state.inFlight === state.msgs ||
+    (fits(backlog.count + state.msgs, settings.maxMsgs) &&
+      fits(backlog.bytes + state.bytes, settings.maxBytes))
+  );
+}
 
 /** The path of the configuration identifies only a server without a name. */
 const isCurrent = (owner: SpoolOwner, saved: SpoolOwner): boolean => {
