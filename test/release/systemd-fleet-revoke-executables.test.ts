@@ -77,6 +77,7 @@ describe("a fleet of 0.10.0 under systemd", { skip: cannotBoot(), timeout: 2_400
   });
 
   test("the recipe locks the device out, also after a kill, and its successor sends readings", async () => {
+    await office("mkdir backup; cp -a acme .local backup");
     match(await office(lineWith("fleet revoke")), /^Revoked pump-1/);
     await officeSees(LIST, /^pump-1 .*Offline/m);
     equal(await on(hub, `stat --format='%U %a' ${SAVED}`), "frond 600");
@@ -91,13 +92,15 @@ describe("a fleet of 0.10.0 under systemd", { skip: cannotBoot(), timeout: 2_400
   });
 
   test("install --force removes a saved revocation as the server's user", async () => {
+    await office("cd backup; HOME=$PWD frond fleet create acme");
+    copy("backup/acme/hubs/hub.example.com.tar", hub);
     await on(hub, "frond fleet install hub.example.com.tar; systemctl restart frond");
     equal(await isAdmitted(stolen), false);
     await on(stolen, "systemctl stop frond");
     await on(hub, "frond fleet install --force hub.example.com.tar; systemctl restart frond");
     equal(await on(hub, `stat --format='%U %a' ${SAVED}`), "frond 600");
     equal(await isAdmitted(stolen), true);
-    await office("frond fleet revoke acme");
+    await office("frond fleet revoke acme; frond fleet create acme");
     equal(await isAdmitted(stolen), false);
   });
 

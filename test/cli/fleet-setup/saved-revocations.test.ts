@@ -47,6 +47,16 @@ test("a forced older archive removes none, because its accounts are not installe
   deepEqual(savedIn(file), SAVED);
 });
 
+test("a forced archive removes no revocation that is newer than itself", async () => {
+  const { dir, file } = await hubWithFile();
+  const date = Math.floor(hub.manifest.packed / 1000);
+  const accounts = { [account]: { [KNOWN]: date, [UNKNOWN]: date + 1 } };
+  fs.writeFileSync(file, JSON.stringify({ version: 1, accounts }));
+  const warning = await install(dir, hub, { force: true });
+  deepEqual(savedIn(file), { [account]: { [UNKNOWN]: date + 1 } });
+  match(warning, new RegExp(`keeps saved[^]*${UNKNOWN}[^]*has removed[^]*${KNOWN}`));
+});
+
 test("a forced install that is undone puts them back", async () => {
   const { dir, file } = await hubWithFile();
   const seen: unknown[] = [];

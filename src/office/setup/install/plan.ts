@@ -25,6 +25,8 @@ import { ACCOUNTS, lostRevocations } from "./revocations.ts";
 
 export interface InstallPlan {
   readonly fleet: string;
+  /** The archive's date, in milliseconds. */
+  readonly packed: number;
   /** Whether the machine already is this device or hub. */
   readonly isRepeat: boolean;
   /** The files to write. An unchanged one is written too, which corrects its mode. */
@@ -79,6 +81,7 @@ export function planInstall(archive: Archive, layout: Layout, goesBack = false):
   const accounts = files.get(ACCOUNTS);
   return {
     fleet: manifest.fleet,
+    packed: manifest.packed,
     isRepeat,
     files,
     changes,

@@ -1,6 +1,6 @@
 /**
  * Compares the revocations that a hub has saved with those of a new `accounts.conf`. The hub keeps the
- * ones that the archive lacks, unless the installation is forced, which undoes revocations.
+ * ones that the archive lacks, unless the installation is forced and the archive is newer than they are.
  */
 import { join } from "node:path";
 import type { Revocations, RevocationsByAccount } from "../../../auth/index.ts";
@@ -29,7 +29,7 @@ export class SavedRevocationsChange {
   #isWritten = false;
 
   /** It only reads. An older archive's `accounts.conf` is not installed, and so removes nothing. */
-  constructor(layout: Layout, { fleet, files, after }: InstallPlan, isForced: boolean) {
+  constructor(layout: Layout, { fleet, packed, files, after }: InstallPlan, isForced: boolean) {
     const [accounts, storeDir] = [files.get(ACCOUNTS), after.loaded?.options.storeDir];
     if (accounts === undefined || typeof storeDir !== "string") return;
     const folder = layout.dataFolder(storeDir);
@@ -47,12 +47,13 @@ export class SavedRevocationsChange {
         this.warnings.push(printable(`${text}. If the hub has saved revocations, they stay`));
       return;
     }
-    const { shared, commands } = compare(saved, accounts, fleet);
-    if (commands.length === 0) return;
-    const lines = [...commands, `frond fleet revoke ${printable(fleet)}`];
-    this.warnings.push(isForced ? REMOVED : KEPT, ...lines.map((line) => `  ${line}`));
-    if (isForced)
-      this.#change = { folder, before: revocationsText(saved), after: revocationsText(shared) };
+    // An archive from before a revocation cannot be meant to undo it, so `--force` has another cause.
+    const removes = (date: number): boolean => isForced && date * 1000 <= packed;
+    const { remaining, kept, removed } = compare(saved, accounts, fleet, removes);
+    this.#warn(KEPT, kept, fleet);
+    this.#warn(REMOVED, removed, fleet);
+    if (removed.length > 0)
+      this.#change = { folder, before: revocationsText(saved), after: revocationsText(remaining) };
   }
 
   /** The file stays even if it is empty, because a running server ignores a missing one. */
@@ -64,23 +65,32 @@ export class SavedRevocationsChange {
   undo(): void {
     if (this.#isWritten) this.#change?.folder.write(REVOCATION_FILE, this.#change.before);
   }
+
+  #warn(heading: string, commands: readonly string[], fleet: string): void {
+    const lines = [...commands, `frond fleet revoke ${printable(fleet)}`];
+    if (commands.length > 0) this.warnings.push(heading, ...lines.map((line) => `  ${line}`));
+  }
 }
 
-/** The saved revocations that `accounts.conf` has too, and the commands that add the others to the key store. */
+/** The saved revocations that remain. `kept` and `removed` have a command for each one that `accounts.conf` lacks. */
 function compare(
   saved: RevocationsByAccount,
   text: string,
   fleet: string,
-): { shared: RevocationsByAccount; commands: string[] } {
+  removes: (date: number) => boolean,
+): { remaining: RevocationsByAccount; kept: string[]; removed: string[] } {
   const accounts = accountsIn(text);
-  const [shared, commands] = [new Map<string, Revocations>(), [] as string[]];
+  const remaining = new Map<string, Revocations>();
+  const [kept, removed]: [string[], string[]] = [[], []];
   for (const [key, users] of saved) {
-    const [account, kept] = [accounts.get(key), new Map<string, number>()];
-    for (const [user, date] of users)
+    const [account, own] = [accounts.get(key), new Map(users)];
+    for (const [user, date] of users) {
       // An account that is gone admits nobody, and may return with a later archive.
-      if (account === undefined || covers(account.revocations, user, date)) kept.set(user, date);
-      else commands.push(revokeCommand(fleet, account.name, user, date));
-    if (kept.size > 0) shared.set(key, kept);
+      if (account === undefined || covers(account.revocations, user, date)) continue;
+      (removes(date) ? removed : kept).push(revokeCommand(fleet, account.name, user, date));
+      if (removes(date)) own.delete(user);
+    }
+    if (own.size > 0) remaining.set(key, own);
   }
-  return { shared, commands };
+  return { remaining, kept, removed };
 }
