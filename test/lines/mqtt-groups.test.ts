@@ -6,12 +6,13 @@ import { MINUTE, SECOND } from "./site.ts";
 import { run } from "./virtual-time.ts";
 
 const { Client } = await import("./client.ts");
-const { bytes, u16 } = await import("../server/mqtt/client.ts");
+const { bytes, u16, u32 } = await import("../server/mqtt/client.ts");
 
 const GROUP = "$share/workers/job";
 const WINDOW = "max_ack_pending: 8";
 const NEVER = Infinity;
 const ONE_AT_A_TIME = { v5: true, properties: bytes(0x21) + u16(1) };
+const SMALL_PACKETS = { v5: true, properties: bytes(0x27) + u32(100) };
 
 const NO_REPEATS = 'server_metadata { "frond.mqtt_repeat": "false" }';
 /** Each has a backlog of minutes. Only MQTT 3's repeat limits the time for one job. */
@@ -190,4 +191,41 @@ test("with ack_wait, a single MQTT 3 member gets an open job again", async (t) =
   await site.publish(1);
   await run(MINUTE);
   deepEqual(worker.got, [1, 1]);
+});
+
+for (const [smallAt, place] of [
+  ["hub", "a"],
+  ["a", "hub"],
+  ["a", "b"],
+  ["a", "a"],
+] as const) {
+  test(`jobs that are too large for a member at ${smallAt} wait for a slow one at ${place}`, async (t) => {
+    const site = await MqttSite.start(t, [smallAt, place]);
+    await site.worker(smallAt, GROUP, 0, SMALL_PACKETS);
+    const slow = await site.worker(place, GROUP, 25 * SECOND, ONE_AT_A_TIME);
+    const jobs = await site.publish(6, 200);
+    await run(10 * MINUTE);
+    deepEqual(sorted(slow.held), jobs);
+  });
+
+  test(`a member at ${place} keeps its jobs again after one with a size limit has left ${smallAt}`, async (t) => {
+    const site = await MqttSite.start(t, [smallAt, place]);
+    const other = await site.worker(smallAt, GROUP, NEVER, { v5: true });
+    const holder = await site.worker(place, GROUP, NEVER, { v5: true });
+    (await site.worker(smallAt, GROUP, 0, SMALL_PACKETS)).leave();
+    await run(SECOND);
+    const jobs = await site.publish(10);
+    await run(5 * MINUTE);
+    deepEqual(gotBy([holder, other]), jobs);
+  });
+}
+
+test("a stuck member does not stop one with a size limit on another server", async (t) => {
+  const site = await MqttSite.start(t, ["a"], WINDOW);
+  await site.worker("a", GROUP, NEVER, ONE_AT_A_TIME);
+  const jobs = await site.publish(20);
+  await run(MINUTE);
+  const working = await site.worker("hub", GROUP, 0, SMALL_PACKETS);
+  await run(2 * MINUTE);
+  deepEqual(sorted(working.held), jobs);
 });

@@ -66,11 +66,13 @@ export class MqttSite {
   }
 
   /** Publishes numbered jobs on `job` at the hub, and returns their numbers. */
-  async publish(count: number): Promise<number[]> {
+  async publish(count: number, size = 0): Promise<number[]> {
     const client = await this.connect("hub");
     const jobs = Array.from({ length: count }, () => ++this.#published);
     for (const job of jobs)
-      client.send(mqtt.packet(0x32, `${mqtt.field("job")}${mqtt.u16(job)}<${job}>`));
+      client.send(
+        mqtt.packet(0x32, `${mqtt.field("job")}${mqtt.u16(job)}<${job}>${" ".repeat(size)}`),
+      );
     await runUntil(() => client.received.length === 4 * (count + 1), SECOND);
     client.drop();
     return jobs;

@@ -21,7 +21,7 @@ import type { KeptMessage } from "../messages/publish-encoder.ts";
 import { isResponseSubject } from "../messages/responses.ts";
 import { isCertificate } from "../messages/sparkplug.ts";
 import { subjectOfTopic } from "../messages/topic.ts";
-import { RETAIN } from "../packets/codes.ts";
+import { MAX_REMAINING_LENGTH, RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained-index.ts";
 import { NO_PROGRESS, type Progress } from "../store/session-record.ts";
@@ -185,6 +185,11 @@ export class Deliveries {
   /** Whether the client may get a stored message as a member of the filter's group. */
   mayShare(filter: Filter, subject: Latin1): boolean {
     return filter.qos > 0 && this.mayReceive(filter, subject);
+  }
+
+  /** Some libraries send the protocol's own limit as their Maximum Packet Size. */
+  get hasSizeLimit(): boolean {
+    return this.#client.maxPacketSize < MAX_REMAINING_LENGTH;
   }
 
   /** Whether the loaded message is small enough for the client at QoS 1. */

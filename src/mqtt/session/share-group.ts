@@ -10,6 +10,10 @@
  *
  * A stalled reader (see `share-holders.ts`) takes a message only after the other readers on this server, and
  * after members on other servers have had a few chances.
+ *
+ * Those chances would use up the tries of step 2, after which a server discards a message. A server whose
+ * readers have a Maximum Packet Size therefore announces that with a subscription. The readers on other
+ * servers then never stall, and their jobs move on only after `ack_wait`.
  */
 import {
   copyOf,
@@ -51,6 +55,7 @@ export interface GroupReader {
   /** Whether the consumer's name still describes the member's rules. */
   readonly isCurrent: boolean;
   readonly isStalled: boolean;
+  readonly hasSizeLimit: boolean;
   judge(message: SharedMessage): Verdict;
   take(message: SharedMessage): void;
   /** The member may not receive a message that stays in the consumer. */
@@ -77,6 +82,8 @@ export class ShareGroup {
   readonly #held = new Map<number, string>();
   /** A delivery goes from one link to another only once, so that it cannot circle between servers. */
   #lastForwarded = 0;
+  /** It exists while a reader has a size limit. Nothing is published to it. */
+  #limitNotice: Subscription | null = null;
   #hasWarned = false;
 
   private constructor(store: Store, deliverSubject: Latin1) {
@@ -89,6 +96,10 @@ export class ShareGroup {
     const group = all.get(deliverSubject) ?? new ShareGroup(store, deliverSubject);
     groups.set(store, all.set(deliverSubject, group));
     group.#readers.add(reader);
+    if (reader.hasSizeLimit)
+      group.#limitNotice ??= store.context.port.subscribe(store.account, group.#limitSubject, {
+        receive: () => 0,
+      });
     group.#returnHeld();
     return group;
   }
@@ -104,8 +115,22 @@ export class ShareGroup {
     return this.#remoteMembers().length > 0;
   }
 
+  get hasSizeLimitElsewhere(): boolean {
+    const notice = this.#limitSubject;
+    const subs = this.#store.account.sublist.match(notice, []);
+    return subs.some(({ link, subject }) => link.kind.isServer && subject === notice);
+  }
+
+  get #limitSubject(): Latin1 {
+    return `${this.#deliverSubject}_limited` as Latin1;
+  }
+
   leave(reader: GroupReader): void {
     this.#readers.delete(reader);
+    if (this.#limitNotice !== null && ![...this.#readers].some((one) => one.hasSizeLimit)) {
+      this.#store.context.port.unsubscribe(this.#limitNotice);
+      this.#limitNotice = null;
+    }
     if (this.#readers.size > 0) return;
     groups.get(this.#store)?.delete(this.#deliverSubject);
     this.#returnHeld();
@@ -140,8 +165,8 @@ export class ShareGroup {
       stalled ??= reader;
     }
     if (stalled !== undefined || isOpen) {
-      const isOffered =
-        deliveryInfo.attempt % STALLED_TURN > 0 && this.#offerElsewhere(source, message);
+      const mayOffer = deliveryInfo.attempt % STALLED_TURN > 0 && !this.hasSizeLimitElsewhere;
+      const isOffered = mayOffer && this.#offerElsewhere(source, message);
       if (!isOffered && stalled !== undefined) this.#give(stalled, message);
       return;
     }

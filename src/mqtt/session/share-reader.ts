@@ -133,6 +133,10 @@ export class ShareReader implements GroupReader, Holder {
     return this.#open.size > 0;
   }
 
+  get hasSizeLimit(): boolean {
+    return this.#member.deliveries.hasSizeLimit;
+  }
+
   holds(seq: number): boolean {
     return this.#open.has(seq);
   }
@@ -230,12 +234,12 @@ export class ShareReader implements GroupReader, Holder {
 
   review(): number {
     const { store } = this.#member;
-    this.isStalled = this.hasJobs && !this.#hasProgressed;
+    const mayStall = this.#joined?.group.hasSizeLimitElsewhere !== true;
+    this.isStalled = mayStall && this.hasJobs && !this.#hasProgressed;
     this.#hasProgressed = false;
     if (this.isStalled && this.#joined?.group.hasTaker !== false) this.returnUnsent();
     const jobs = [...this.#open.values()];
-    if (!store.context.host.settings.hasAckWait)
-      for (const { ackSubject } of jobs) reportProgress(store, ackSubject);
+    if (this.#keepsJobs) for (const { ackSubject } of jobs) reportProgress(store, ackSubject);
     return this.isStalled ? jobs.filter(({ isSent }) => isSent).length : 0;
   }
 
@@ -295,9 +299,13 @@ export class ShareReader implements GroupReader, Holder {
 
   /** Whether a member on this server has the job, and its reports have only failed to reach the consumer. */
   #isKept(seq: number): boolean {
-    const { store } = this.#member;
-    if (store.context.host.settings.hasAckWait) return false;
-    return ShareHolders.of(store, this.name)?.holds(seq) === true;
+    return this.#keepsJobs && ShareHolders.of(this.#member.store, this.name)?.holds(seq) === true;
+  }
+
+  /** False if an open job goes to another member after `ack_wait`. */
+  get #keepsJobs(): boolean {
+    const { hasAckWait } = this.#member.store.context.host.settings;
+    return !hasAckWait && this.#joined?.group.hasSizeLimitElsewhere !== true;
   }
 
   /** The client can still acknowledge the open deliveries. */
