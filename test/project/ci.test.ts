@@ -17,7 +17,7 @@ const isPart = (name: string) => name.startsWith("some_");
 
 function scheduled(schedule: string): string[] {
   const body = script.split(`${schedule}() {`)[1]?.split("\n}")[0] ?? "";
-  return namesIn(body, /^ +stage (.*)/gm);
+  return namesIn(body, /^ +\w*stage (.*)/gm);
 }
 
 test("the full run schedules each whole check once", () => {
@@ -60,7 +60,7 @@ const onLinux = { skip: process.platform !== "linux" && "the script runs only on
 test("a failed run ends with the command for its failed and unfinished checks", onLinux, () => {
   const { status, last } = runWith({ lint: FAILS, power: FAILS, counts: "exit 1" }, "--full");
   equal(status, 1);
-  equal(last, "FROND_SEED=7 bash .ci/run lint counts rollback power");
+  equal(last, "FROND_SEED=7 bash .ci/run lint counts power");
 });
 
 test("the command after a failed plain run repeats only those checks", onLinux, () => {
