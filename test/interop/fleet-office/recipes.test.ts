@@ -1,5 +1,5 @@
 /** Follows docs/fleet-recipes.md on the production fleet. Scripts stand in for the device's system commands. */
-import { equal, match, notEqual } from "node:assert/strict";
+import { equal, match, notEqual, ok } from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -62,6 +62,28 @@ async function says(machine: Machine, script: string, pattern: RegExp): Promise<
   );
 }
 
+/**
+ * A nats-server cluster can announce a restore's subject before its members know of it. The first chunk then
+ * finds no responder, and the recipe says to begin again.
+ */
+async function restore(office: Machine): Promise<void> {
+  let text = "";
+  let hasRaced = false;
+  await until(
+    () => `the restore:\n${text}`,
+    () => {
+      office.shell(
+        "for s in FLEET_{COMMANDS,STATUS,RESULTS} READINGS; do nats --context office stream rm -f $s || :; done",
+      );
+      const attempt = office.attempt("backup restore");
+      text = attempt.text;
+      hasRaced ||= text.includes("no responders");
+      ok(attempt.code === 0 || hasRaced, text);
+      return attempt.code === 0;
+    },
+  );
+}
+
 test("the recipes work as printed", { skip: skipWithout(natsServer, natsCli) }, async (t) => {
   const fleet = await Production.create(t);
   const { office, device, members } = fleet;
@@ -70,9 +92,9 @@ test("the recipes work as printed", { skip: skipWithout(natsServer, natsCli) }, 
   let server = fleet.startDevice();
   await server.said(/Connected leafnode/);
   await startMaintenance(t, device).said(/Listening/);
-  const restartDevice = async (meanwhile = (): void => {}): Promise<void> => {
+  const restartDevice = async (meanwhile: () => unknown = () => {}): Promise<void> => {
     await stop(server);
-    meanwhile();
+    await meanwhile();
     await (server = fleet.startDevice()).said(/Connected leafnode/);
   };
   const reloadWith = async (file: string): Promise<void> => {
@@ -108,12 +130,7 @@ test("the recipes work as printed", { skip: skipWithout(natsServer, natsCli) }, 
       office.run("backup account");
     });
     equal(office.shell(`${FLEET} result r1 --wait`).code, 0);
-    await restartDevice(() => {
-      office.shell(
-        "for s in FLEET_{COMMANDS,STATUS,RESULTS} READINGS; do nats --context office stream rm -f $s; done",
-      );
-      office.run("backup restore");
-    });
+    await restartDevice(() => restore(office));
     await says(office, `${FLEET} result r1`, /unknown .*(no result|restore)/);
     await says(office, `${FLEET} cancel r2`, /1 cancelled/);
     equal(read(device, "reboots"), "reboot\nreboot\n");
