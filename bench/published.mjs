@@ -198,6 +198,10 @@ export const TOPICS = {
       "executable, idle leaf: above Node with a TLS socket",
     ),
     figure(
+      "A device's anonymous memory during a backlog",
+      "executable, a device's anonymous memory during a backlog",
+    ),
+    figure(
       "A device's anonymous memory, a minute after a backlog",
       "executable, a device's anonymous memory, a minute after a backlog",
     ),
