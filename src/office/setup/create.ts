@@ -47,7 +47,7 @@ export function createFleet(
   return withLock(dir, office.onWait, async () => {
     const before = readRecord(dir);
     const folder = new FleetFolder(dir, nextRecord(office, dir, flags));
-    const { packed, authority, config } = folder.record;
+    const { packed, config } = folder.record;
     folder.update({});
     if (before?.config !== undefined) warnOfFormerUrls(before, folder.record, office.warn);
     ignoreSecrets(folder);
@@ -55,11 +55,7 @@ export function createFleet(
     const { files, expires } = await renewCertificates(folder);
     const keyFile = folder.path(CONFIG_KEY);
     await folder.ensureKey(CONFIG_KEY, () => ensureConfigKey(keyFile));
-    const forDevices = deviceConf(
-      folder.record,
-      authorityFile(authority),
-      ensureConfigKey(keyFile).publicKey,
-    );
+    const forDevices = deviceConfOf(folder, ensureConfigKey(keyFile).publicKey);
     const needsPush = config !== undefined && !folder.isGenerated("device.conf", forDevices);
     writeHubConf(folder, flags.update === true, office.warn);
     const archives = hubArchives(folder, account, files);
@@ -80,6 +76,15 @@ export function createFleet(
       needsPush,
     };
   });
+}
+
+/** A corrected comment alone is no reason for a new serial, a push to every device or a `device.conf.new`. */
+function deviceConfOf(folder: FleetFolder, configKey: string): string {
+  const [{ record }, authority] = [folder, authorityFile(folder.record.authority)];
+  const released = deviceConf(record, authority, configKey, false);
+  return folder.isGenerated("device.conf", released)
+    ? released
+    : deviceConf(record, authority, configKey);
 }
 
 /** Adds to the user's own file once, so that a line which the user has removed stays removed. */

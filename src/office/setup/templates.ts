@@ -131,7 +131,16 @@ ${isNewest ? DEVICE_SETTINGS : DEVICE_SETTINGS_OF_0_10_0}
 include "config/device.conf"
 `;
 
-export const deviceConf = (plan: Plan, authorityFile: string, configKey: string): string =>
+const PUSH_RULE = "A push can add or change only streams and buckets in this block.";
+const PUSH_RULE_OF_0_11_0 = "A push cannot change this line.";
+
+/** Without `isNewest`, the text is that of 0.11.0, which differs only in a comment. */
+export const deviceConf = (
+  plan: Plan,
+  authorityFile: string,
+  configKey: string,
+  isNewest = true,
+): string =>
   `# The same file for all devices. After an edit, send it with "frond fleet push".
 leafnodes {
   remotes = [{
@@ -170,7 +179,7 @@ leafnodes {
   }]
 }
 
-# MQTT keeps its sessions here. A push cannot change this line.
+# MQTT keeps its sessions here. ${isNewest ? PUSH_RULE : PUSH_RULE_OF_0_11_0}
 jetstream { domain: device, sync_interval: 5s }
 `;
 
