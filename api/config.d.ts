@@ -541,6 +541,43 @@ interface JetStreamOptions {
     readonly metaCompactSize: number;
     readonly metaCompactSync: boolean;
     readonly tpm: null;
+    readonly streams?: readonly DeclaredStream[];
+    readonly buckets?: readonly DeclaredBucket[];
+}
+/** What declared streams and buckets have in common. */
+interface DeclaredEntry {
+    readonly name: string;
+    readonly account: string;
+    readonly storage: "file" | "memory";
+    readonly mirror: DeclaredMirror | null;
+}
+interface DeclaredMirror {
+    readonly name: string;
+    readonly domain: string;
+}
+/** 0 means no limit. */
+interface DeclaredStreamLimits {
+    readonly discard: "old" | "new";
+    readonly maxAge: Millis;
+    readonly maxBytes: number;
+    readonly maxMsgs: number;
+    readonly maxMsgsPerSubject: number;
+}
+interface DeclaredStream extends DeclaredEntry, DeclaredStreamLimits {
+    readonly subjects: readonly string[];
+    readonly retention: "limits" | "workqueue";
+    /** The limits to which an existing stream may be lowered. */
+    readonly acceptLoss: Partial<DeclaredStreamLimits>;
+}
+/** 0 means no limit. */
+interface DeclaredBucketLimits {
+    readonly history: number;
+    readonly ttl: Millis;
+    readonly maxBytes: number;
+}
+interface DeclaredBucket extends DeclaredEntry, DeclaredBucketLimits {
+    /** The limits to which an existing bucket may be lowered. */
+    readonly acceptLoss: Partial<DeclaredBucketLimits>;
 }
 /** 0 means that a limit is not set. */
 interface JetStreamServerLimits {

@@ -81,6 +81,9 @@ function newUser(home, blocks) {
     linkExecutables(join(home, "global", "bin"));
   } else if (!blocks.some(({ text }) => text.startsWith("npm install"))) {
     symlinkSync(root, join(cwd, "node_modules", "frond"));
+    mkdirSync(join(cwd, "node_modules", "@nats-io"));
+    for (const client of ["node_modules/@nats-io/jetstream", "node_modules/@nats-io/kv"])
+      symlinkSync(join(root, client), join(cwd, client));
     for (const name of COMMANDS)
       symlinkSync(join(root, "dist", "bin", `${name}.js`), join(home, "global", "bin", name));
   }

@@ -655,6 +655,10 @@ export interface JetstreamInput {
   readonly cipher?: "chacha" | "aes" | undefined;
   /** Limits for all streams and consumers. */
   readonly limits?: JetstreamLimitsInput | undefined;
+  /** Streams that the server [creates and updates](declared-streams.md). Only Frond. */
+  readonly streams?: readonly JetstreamStreamsInput[] | undefined;
+  /** Key-value buckets that the server creates and updates. Only Frond. */
+  readonly buckets?: readonly JetstreamBucketsInput[] | undefined;
   /** Maximum number of messages queued for one stream. Default: `100000`. */
   readonly maxBufferedMsgs?: number | undefined;
   /** Maximum size of the messages queued for one stream. Default: `134217728`. */
@@ -1188,6 +1192,58 @@ export interface JetstreamLimitsInput {
   readonly batch?: JetstreamLimitsBatchInput | undefined;
 }
 
+export interface JetstreamStreamsInput {
+  /** Letters, digits, `-` and `_`. Required. */
+  readonly name?: string | undefined;
+  /** The account, or its public key in operator mode. Default: `$G`. */
+  readonly account?: string | undefined;
+  /** Where the messages are kept. Cannot change. Default: `file`. */
+  readonly storage?: "file" | "memory" | undefined;
+  /** Maximum stored size. 0 means no limit. Default: `0`. */
+  readonly maxBytes?: number | string | undefined;
+  /** The origin to copy. Cannot change. */
+  readonly mirror?: JetstreamMirrorInput | null | undefined;
+  /** The subjects to store. Required, except for a mirror. */
+  readonly subjects?: string | readonly string[] | undefined;
+  /** A `workqueue` removes each acknowledged message. Cannot change. Default: `limits`. */
+  readonly retention?: "limits" | "workqueue" | undefined;
+  /** Which messages a full stream discards. Default: `old`. */
+  readonly discard?: "old" | "new" | undefined;
+  /** Older messages are removed. 0 means no limit. Default: `0s`. */
+  readonly maxAge?: number | string | undefined;
+  /** Maximum number of messages. 0 means no limit. Default: `0`. */
+  readonly maxMsgs?: number | undefined;
+  /** The same for each subject. Default: `0`. */
+  readonly maxMsgsPerSubject?: number | undefined;
+  /**
+   * Repeats each limit to which an existing one may be
+   * [lowered](declared-streams.md#lowering-a-limit).
+   */
+  readonly acceptLoss?: JetstreamStreamsAcceptLossInput | undefined;
+}
+
+export interface JetstreamBucketsInput {
+  /** Letters, digits, `-` and `_`. Required. */
+  readonly name?: string | undefined;
+  /** The account, or its public key in operator mode. Default: `$G`. */
+  readonly account?: string | undefined;
+  /** Where the messages are kept. Cannot change. Default: `file`. */
+  readonly storage?: "file" | "memory" | undefined;
+  /** Maximum stored size. 0 means no limit. Default: `0`. */
+  readonly maxBytes?: number | string | undefined;
+  /** The origin to copy. Cannot change. */
+  readonly mirror?: JetstreamMirrorInput | null | undefined;
+  /** The number of values that are kept of each key, up to 64. Default: `1`. */
+  readonly history?: number | undefined;
+  /** Older values are removed. 0 means no limit. Default: `0s`. */
+  readonly ttl?: number | string | undefined;
+  /**
+   * Repeats each limit to which an existing one may be
+   * [lowered](declared-streams.md#lowering-a-limit).
+   */
+  readonly acceptLoss?: JetstreamBucketsAcceptLossInput | undefined;
+}
+
 export interface MqttAuthorizationInput {
   /** The user name, if there is only a single user. */
   readonly user?: string | undefined;
@@ -1326,6 +1382,35 @@ export interface JetstreamLimitsBatchInput {
   readonly maxMsgs?: number | undefined;
   /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
   readonly timeout?: number | string | undefined;
+}
+
+export interface JetstreamMirrorInput {
+  /** The stream or bucket to copy. Required. */
+  readonly name?: string | undefined;
+  /** The JetStream domain that has it. Required. */
+  readonly domain?: string | undefined;
+}
+
+export interface JetstreamStreamsAcceptLossInput {
+  /** Must equal the entry's own value. */
+  readonly maxAge?: number | string | undefined;
+  /** Must equal the entry's own value. */
+  readonly maxBytes?: number | string | undefined;
+  /** Must equal the entry's own value. */
+  readonly maxMsgs?: number | undefined;
+  /** Must equal the entry's own value. */
+  readonly maxMsgsPerSubject?: number | undefined;
+  /** Must equal the entry's own value. */
+  readonly discard?: "old" | "new" | undefined;
+}
+
+export interface JetstreamBucketsAcceptLossInput {
+  /** Must equal the entry's own value. */
+  readonly history?: number | undefined;
+  /** Must equal the entry's own value. */
+  readonly ttl?: number | string | undefined;
+  /** Must equal the entry's own value. */
+  readonly maxBytes?: number | string | undefined;
 }
 
 export interface MappingInput {

@@ -24,7 +24,7 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
   /** Why the account's folder could not be listed, or null. Any stream may then exist. */
   unlisted: string | null = null;
   /** Backups and restores in progress. */
-  readonly transfers = new Set<Closable>();
+  readonly transfers = new Set<Closable & { readonly restoredName?: string }>();
   configVersion = 0;
   #isStopped = false;
 

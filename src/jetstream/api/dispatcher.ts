@@ -54,6 +54,13 @@ export class ApiDispatcher {
     }
   }
 
+  /** Runs `task` now, or after the request that is changing something in this account. */
+  betweenChanges(bus: Bus, task: () => void): void {
+    const queue = this.#queues.get(bus);
+    if (queue === undefined) task();
+    else queue.betweenChanges(task);
+  }
+
   stop(): void {
     for (const queue of this.#queues.values()) queue.stop();
   }

@@ -31,6 +31,8 @@ export class RequestQueue {
   readonly #waiting = { main: new LinkedQueue<Entry>(), info: new LinkedQueue<Entry>() };
   readonly #running = { main: 0, info: 0 };
   #isScheduled = false;
+  /** The tasks that wait for the running request of the main lane. Null while none runs. */
+  #afterChange: (() => void)[] | null = null;
 
   constructor(host: Host, bus: Bus, totals: Record<Lane, number>) {
     this.#host = host;
@@ -54,6 +56,11 @@ export class RequestQueue {
     this.#totals[lane]++;
     if (!this.#isScheduled) this.#host.defer(this.#start);
     return (this.#isScheduled = true);
+  }
+
+  betweenChanges(task: () => void): void {
+    if (this.#afterChange === null) task();
+    else this.#afterChange.push(task);
   }
 
   /** Drops the waiting requests without a response. */
@@ -81,11 +88,15 @@ export class RequestQueue {
     try {
       while (this.lengthOf(lane) > 0) {
         const entry = this.#take(lane);
+        const waiting: (() => void)[] = [];
+        if (lane === "main") this.#afterChange = waiting;
         try {
           yield* entry.work;
         } finally {
+          if (lane === "main") this.#afterChange = null;
           this.#release(entry);
         }
+        for (const task of waiting) task();
         if (this.lengthOf(lane) > 0) yield;
       }
     } finally {

@@ -174,6 +174,10 @@ class Restore implements Closable {
     this.#advise("create", {});
   }
 
+  get restoredName(): string {
+    return this.#config.name;
+  }
+
   close(): void {
     this.#work?.return();
     this.#account.transfers.delete(this);
