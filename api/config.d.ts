@@ -1053,6 +1053,14 @@ interface MqttOptions {
     readonly consumerInactiveThreshold: Millis;
     readonly rejectQos2Publish: boolean;
     readonly downgradeQos2Subscribe: boolean;
+    /** Further ports of the same broker. */
+    readonly listeners?: readonly MqttListenerOptions[];
+}
+interface MqttListenerOptions {
+    readonly host: string;
+    readonly port: number;
+    readonly tls: TlsOptions | null;
+    readonly allowAnonymous: boolean;
 }
 interface SimpleAuthorizationOptions {
     readonly user: string;
@@ -1392,6 +1400,7 @@ export type {
   LeafUserOptions,
   LoadedOptions,
   MappingOptions,
+  MqttListenerOptions,
   MqttOptions,
   NkeyUserOptions,
   OptionChange,

@@ -935,6 +935,11 @@ interface MqttInput {
     readonly port?: number | undefined;
     /** TLS settings for MQTT connections. */
     readonly tls?: TlsInput | null | undefined;
+    /**
+     * Further MQTT ports, each with its own address and TLS. A reload changes only their TLS
+     * settings. Only Frond.
+     */
+    readonly listeners?: readonly MqttListenersInput[] | undefined;
     /** Credentials for MQTT clients, replacing the top-level ones. */
     readonly authorization?: MqttAuthorizationInput | null | undefined;
     /** The user assumed for MQTT clients that send no credentials. */
@@ -1469,6 +1474,17 @@ interface JetstreamBucketsInput {
      * [lowered](declared-streams.md#lowering-a-limit).
      */
     readonly acceptLoss?: JetstreamBucketsAcceptLossInput | undefined;
+}
+interface MqttListenersInput {
+    /** The address, as `host:port`. Both parts are required. */
+    readonly listen?: string | undefined;
+    /** TLS settings of this port. Without them, it has no TLS. */
+    readonly tls?: TlsInput | null | undefined;
+    /**
+     * Treat a client without a password as the first port does, instead of refusing it. Default:
+     * `false`.
+     */
+    readonly allowAnonymous?: boolean | undefined;
 }
 interface MqttAuthorizationInput {
     /** The user name, if there is only a single user. */
@@ -2412,6 +2428,7 @@ export type {
   MigrateInput,
   MqttAuthorizationInput,
   MqttInput,
+  MqttListenersInput,
   MsgTraceInput,
   OptionChanges,
   OptionsInput,

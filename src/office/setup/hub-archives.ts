@@ -126,10 +126,11 @@ function checkFiles({ files, loaded: { options } }: HubArchive): Verdict {
   const warnings = unpackedWarnings(options, Object.keys(files), "each hub machine");
   const read = (path: string): Buffer => Buffer.from(files[posix.normalize(path)] ?? "");
   // `install` checks the certificates that only the machines have.
+  const { leafnodes, websocket, mqtt, cluster } = options;
   const blocks =
     warnings.length > 0
       ? []
-      : [options, options.leafnodes, options.websocket, options.mqtt, options.cluster];
+      : [options, leafnodes, websocket, mqtt, ...(mqtt?.listeners ?? []), cluster];
   return {
     refusals: blocks.flatMap(
       (one) => (one?.tls && nodeHost().checkTls?.(tlsReadWith(read, one.tls), true)) ?? [],

@@ -1,11 +1,11 @@
 /** Finds the protections that a `reload` would remove only because its options leave them out. */
 import type { Admission, AdmissionTable } from "../../auth/index.ts";
-import type { LoadedOptions, Options } from "../../config/index.ts";
+import type { LoadedOptions, Options, PlaceStep } from "../../config/index.ts";
 import type { ConnectionType } from "../../core/index.ts";
 import { admissionTable } from "../login/auth-options.ts";
 import type { StartOptions } from "./start-options.ts";
 
-type Path = readonly string[];
+type Path = readonly PlaceStep[];
 
 interface Protection {
   readonly name: string;
@@ -73,6 +73,17 @@ const PROTECTIONS: readonly Protection[] = [
   encryption("gateway", "gateways"),
 ];
 
+/** Only a further MQTT port with `allow_anonymous` can lose its protection. */
+function furtherPorts({ mqtt }: Options): Protection[] {
+  return (mqtt?.listeners ?? []).map(({ port }, i) => ({
+    name: `authentication of MQTT clients at port ${port}`,
+    holds: (options, table) =>
+      options.mqtt?.listeners?.[i]?.allowAnonymous !== true ||
+      authenticates(table.of("MQTT", false, i + 1)),
+    paths: [["mqtt", "authorization"], ["mqtt", "listeners", i, "tls", "verify"], ...USER_PATHS],
+  }));
+}
+
 /** The error text if `input` removes authentication or TLS without saying so; else null. */
 export function omittedProtections(
   before: LoadedOptions,
@@ -89,12 +100,13 @@ export function omittedProtections(
     return source.path !== null || input.configFile === undefined || isReplaced;
   };
   const [was, is] = [admissionTable(before.options, hasCheck), admissionTable(after, hasCheck)];
-  const lost = PROTECTIONS.filter(
-    (one) => one.holds(before.options, was) && !one.holds(after, is),
-  ).map(({ name, paths }) => {
-    const provided = paths.filter((path) => provides(before.options, path));
-    return { name, omitted: provided.filter(isOmitted) };
-  });
+  const protections = [...PROTECTIONS, ...furtherPorts(before.options)];
+  const lost = protections
+    .filter((one) => one.holds(before.options, was) && !one.holds(after, is))
+    .map(({ name, paths }) => {
+      const provided = paths.filter((path) => provides(before.options, path));
+      return { name, omitted: provided.filter(isOmitted) };
+    });
   const refused = lost.filter(({ omitted }) => omitted.length > 0);
   if (refused.length === 0) return null;
   const settings = new Set(refused.flatMap(({ omitted }) => omitted.map(offSetting)));
@@ -140,6 +152,7 @@ function clearsUsers(block: unknown): boolean {
 }
 
 function offSetting([first, ...rest]: Path): string {
+  if (typeof rest[0] === "number") return `${first}: [{ ${offSetting(rest.slice(1))} }]`;
   if (rest.length > 0) return `${first}: { ${offSetting(rest)} }`;
   return `${first}: ${first === "verify" ? "false" : first === "operator" ? "[]" : "null"}`;
 }

@@ -8,7 +8,7 @@ import { type Archive, DEVICE_CONF, DEVICE_CREDS, isManaged, MANIFEST } from "..
 import { refuse, SetupError, type Warn } from "../errors.ts";
 import { loadPacked } from "../packed-config.ts";
 import type { Layout } from "./layout.ts";
-import { listenersOf, takenAmong, takenText } from "./listeners.ts";
+import { covers, isAlwaysOpen, listenersOf, takenAmong, takenText } from "./listeners.ts";
 import { compareLogins, type LoginTrial } from "./logins.ts";
 import { MachineConfig } from "./machine-config.ts";
 import { describe, type InstallPlan, planInstall } from "./plan.ts";
@@ -122,7 +122,7 @@ function occupiedText(
 async function isRunning({ layout, service }: Machine): Promise<boolean> {
   if (service !== null) return service.state === "running";
   const { loaded } = new MachineConfig(layout);
-  const listeners = loaded === null ? [] : listenersOf(loaded.options);
+  const listeners = loaded === null ? [] : listenersOf(loaded.options).filter(isAlwaysOpen);
   return listeners.length > 0 && (await takenAmong(listeners)).length === listeners.length;
 }
 
@@ -147,7 +147,7 @@ async function checkPorts(
   isDevice: boolean,
 ): Promise<string[]> {
   const own = loaded === null || service?.state === "stopped" ? [] : listenersOf(loaded.options);
-  const added = listenersOf(options).filter(({ port }) => !own.some((one) => one.port === port));
+  const added = listenersOf(options).filter((wanted) => !own.some((one) => covers(one, wanted)));
   const texts = (await takenAmong(added)).map((listener) => takenText(listener, isDevice));
   if (service?.state === "stopped" || (service?.state === "running" && loaded !== null))
     return texts;

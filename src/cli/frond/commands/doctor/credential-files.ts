@@ -99,6 +99,8 @@ export function checkCertificates(exam: Examination): void {
   checkTls(exam, ["leafnodes", "tls"], options.leafnodes.tls);
   checkTls(exam, ["cluster", "tls"], options.cluster?.tls ?? null);
   checkTls(exam, ["websocket", "tls"], options.websocket?.tls ?? null);
+  for (const [i, { tls }] of (options.mqtt?.listeners ?? []).entries())
+    checkTls(exam, ["mqtt", "listeners", i, "tls"], tls);
   for (const [i, remote] of options.leafnodes.remotes.entries()) {
     checkTls(exam, ["leafnodes", "remotes", i, "tls"], remote.tls);
   }
