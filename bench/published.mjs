@@ -333,4 +333,17 @@ export const HEADLINES = [
   ),
 ];
 
+/** The headlines that the README repeats. They include each kind of work in which Frond is behind. */
+export const README_LINES = new Set([
+  "1:1, 120 B",
+  "spool or sourcing, 10 a second: bytes",
+  "spool or sourcing, 10 a second, linger 1s: bytes",
+  "spool or sourcing, backlog of 200,000: time to send",
+  "spool or sourcing, 50,000 at 2 Mbit/s: time to send",
+  "executable, idle leaf with TLS and a spool",
+  "executable, start to INFO",
+  "1,000 real devices: hub's peak memory",
+  "running hub, 200 devices: written for a reading",
+]);
+
 export const FIGURES = [...Object.values(TOPICS).flat(), ...SLOW_LINKS, ...HUBS];

@@ -174,10 +174,10 @@ const topics = (isWanted) =>
 
 const program = createProgram();
 const PAGES = {
-  "README.md": { speed: `${runText}\n\n${tableOf(headlineCells)}` },
+  "README.md": { speed: `${runText(headlineCells)}\n\n${tableOf(headlineCells)}` },
   "docs/performance.md": {
     results: tableOf(slowLinkCells),
-    run: `${runText} ${conditionsText}`,
+    run: `${runText(allCells)} ${conditionsText}`,
     ...topics((name) => !SIZING_TOPICS.has(name) && !NICHE_TOPICS.has(name)),
   },
   "bench/results/README.md": {

@@ -1,6 +1,6 @@
 /** Turns the recorded run into the tables and the chart of the manual. */
 import { readFileSync } from "node:fs";
-import { HEADLINES, HUBS, SLOW_LINKS, TOPICS } from "../published.mjs";
+import { HEADLINES, HUBS, README_LINES, SLOW_LINKS, TOPICS } from "../published.mjs";
 import { RECORDED, short } from "./report.mjs";
 import { overlaps } from "./statistics.mjs";
 
@@ -119,7 +119,9 @@ function earlierText() {
 const earlierRuns = earlierText();
 export const overlapText =
   "† marks a ratio whose two ranges overlap, so the run shows no difference there.";
-export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better. ${overlapText}${earlierRuns}`;
+/** @param {string[][]} shown The cells that follow the text. Without a mark among them, it needs no explanation. */
+export const runText = (shown) =>
+  `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.${shown.join().includes("†") ? ` ${overlapText}` : ""}${earlierRuns}`;
 export const releasesText = `The run measured Frond ${run.frond} and nats-server ${run.other}.${earlierRuns}`;
 export const conditionsText = [
   `The run is from ${run.date}.`,
@@ -133,15 +135,17 @@ export const failures = run.rows.flatMap(({ row, errors }) =>
 const headlines = recorded(HEADLINES);
 export const headlineCells = [
   ["Work", "Frond", "nats-server", "Ratio"],
-  ...headlines.map(({ title, line: label }) => {
-    const line = lineOf(label);
-    return [
-      titled(title, label),
-      median(line.frond, line.unit),
-      median(line.other, line.unit),
-      ratioOf(line),
-    ];
-  }),
+  ...headlines
+    .filter(({ line }) => README_LINES.has(line))
+    .map(({ title, line: label }) => {
+      const line = lineOf(label);
+      return [
+        titled(title, label),
+        median(line.frond, line.unit),
+        median(line.other, line.unit),
+        ratioOf(line),
+      ];
+    }),
 ];
 export const slowLinkCells = cells(SLOW_LINKS, median);
 export const hubCells = cells(HUBS);
