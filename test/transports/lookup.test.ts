@@ -1,7 +1,9 @@
 /** Host name lookups, against a name server in this process and a `getaddrinfo` that tests control. */
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
+import { lookup } from "node:dns/promises";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { HostResolver, type LookupSystem } from "../../src/transports/node/dns/lookup.ts";
 
@@ -66,6 +68,19 @@ test("on Linux, names come from the hosts file and the search list without a thr
   assert.deepEqual([...new Set(asked)], ["hub.none.test", "hub.corp.test", "hub.test"]);
   assert.deepEqual(calls, []);
 });
+
+test(
+  "the machine's hosts file gives the address that the system finds",
+  { skip: process.platform !== "linux" },
+  async (t) => {
+    const hosts = readFileSync("/etc/hosts", "utf8");
+    const files = { hosts, "resolv.conf": "nameserver 127.0.0.1\n", "nsswitch.conf": PLAIN };
+    const { addresses, calls } = await machine(t, { read: (name) => files[name] });
+    const { address } = await lookup("localhost", { family: 4 });
+    assert.ok((await addresses("localhost")).includes(address));
+    assert.deepEqual(calls, []);
+  },
+);
 
 test("getaddrinfo resolves what DNS does not know", async (t) => {
   const { addresses } = await machine(t);
