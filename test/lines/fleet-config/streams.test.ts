@@ -1,7 +1,8 @@
 /** A configuration change that declares streams and buckets on a device. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { finished } from "../fleet-site.ts";
+import { finished, MINUTE } from "../fleet-site.ts";
+import { run } from "../virtual-time.ts";
 import { ManagedSite, sign } from "./site.ts";
 
 // Virtual time would race ahead while a module loads.
@@ -76,4 +77,19 @@ test("streams in a block that server.conf replaces are refused", async (t) => {
   await managed.reload("jetstream {}");
   await managed.refuses(sign(1, block(entry("LOG"))), /jetstream would have no effect/);
   await managed.accepts(sign(1, { top: "jetstream { domain: ignored }" }));
+});
+
+test("a stream on the fleet's own subjects keeps neither a change nor a reading from its receiver", async (t) => {
+  const managed = await ManagedSite.online(t, {}, block());
+  const { site } = managed;
+  const subjects = '["fleet.>", "commands.>", "telemetry.>", "_INBOX.>"]';
+  await managed.accepts(sign(1, block(`{ name: ALL, subjects: ${subjects}, max_msgs: 5 }`)));
+  site.program.publish("telemetry.pump.level", "1");
+  await run(MINUTE);
+  await site.api("STREAM.CREATE.READINGS", { name: "READINGS", subjects: ["telemetry.>"] });
+  await managed.accepts(sign(2, block()));
+  await run(MINUTE);
+  const { state } = await site.api("STREAM.INFO.READINGS");
+  equal((state as { messages: number }).messages, 1);
+  deepEqual(await managed.listed(), [2, "tls://old:7422"]);
 });
