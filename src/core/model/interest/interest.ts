@@ -119,11 +119,11 @@ export class InterestTable {
   readonly #unisolated = new Set<number>();
   #needsFullSweep = false;
   /**
-   * The entries that isolated links may get or have got. The first such link starts the set, and it
-   * is complete when one of them has seen all entries.
+   * The entries that isolated links may get or have got. The first such link starts the set. All
+   * links that wait for it advance one walk, `#unnoted`, which is null once the set is complete.
    */
   #forIsolated: IsolatedInterest<InterestEntry> | null = null;
-  #isForIsolatedComplete = false;
+  #unnoted: Iterator<InterestEntry> | null = null;
   /** By slot, what each isolated link with an allow list knows, while that is little. Its slot needs no sweep. */
   readonly #fewKnown = new Map<number, Set<InterestEntry>>();
   /** The interest of the spools of uplinks (`up`) and of other links. Null without spools. */
@@ -292,6 +292,7 @@ export class InterestTable {
     leaf.slot = free;
     this.#slots[free] = link;
     if (leaf.isolated && !leaf.isUplink) {
+      if (this.#forIsolated === null) this.#unnoted = this.entries();
       this.#forIsolated ??= new IsolatedInterest();
       if (leaf.receiveFilter?.hasAllow === true) this.#fewKnown.set(free, new Set());
     } else this.#unisolated.add(free);
@@ -302,14 +303,16 @@ export class InterestTable {
   *#entriesFor(leaf: LeafState): Generator<InterestEntry | null> {
     yield* this.#countRouted();
     if (!leaf.isolated || leaf.isUplink) yield* this.#entries.values();
-    else if (this.#isForIsolatedComplete) yield* this.#isolatedEntriesFor(leaf);
-    else {
-      for (const entry of this.#entries.values()) yield this.#noteForIsolated(entry) ? entry : null;
-      this.#isForIsolatedComplete = true;
-    }
+    else yield* this.#isolatedEntriesFor(leaf);
   }
 
   *#isolatedEntriesFor({ slot, receiveFilter }: LeafState): Generator<InterestEntry | null> {
+    while (this.#unnoted !== null) {
+      const next = this.#unnoted.next();
+      if (next.done === true) this.#unnoted = null;
+      else this.#noteForIsolated(next.value);
+      yield null;
+    }
     const known = this.#fewKnown.get(slot);
     const allow = receiveFilter?.rules.allow ?? [];
     if (known === undefined || allow.length === 0) yield* this.#forIsolated?.values() ?? [];

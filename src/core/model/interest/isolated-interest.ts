@@ -20,6 +20,11 @@ export class IsolatedInterest<Entry extends { readonly subject: Latin1 }> {
   /** The value says whether the entry is in the index. */
   readonly #entries = new Map<Entry, boolean>();
   #index: Sublist<Entry> | null = null;
+  /**
+   * The entries from before the index, which all waiting links index together. This is a copy,
+   * because a paused iterator would keep alive every table that its Map has outgrown.
+   */
+  #unindexed: Entry[] = [];
 
   has(entry: Entry): boolean {
     return this.#entries.has(entry);
@@ -42,16 +47,18 @@ export class IsolatedInterest<Entry extends { readonly subject: Latin1 }> {
 
   /**
    * Yields at least the entries that overlap a pattern, some of them repeatedly, and null where the
-   * caller may pause. Without a complete index, it yields all entries and indexes them.
+   * caller may pause.
    */
   *overlapping(patterns: Iterable<Latin1>): Generator<Entry | null> {
-    const { size } = this.#entries;
-    if (size > FEW_ENTRIES) this.#index ??= new Sublist();
-    if (this.#index?.count === size && (yield* search(this.#index, patterns))) return;
-    for (const entry of this.values()) {
-      this.add(entry);
-      yield entry;
+    if (this.#index === null && this.#entries.size > FEW_ENTRIES) {
+      this.#index = new Sublist();
+      this.#unindexed = [...this.values()];
     }
+    for (let entry = this.#unindexed.pop(); entry !== undefined; entry = this.#unindexed.pop()) {
+      if (this.has(entry)) this.add(entry);
+      yield null;
+    }
+    if (this.#index === null || !(yield* search(this.#index, patterns))) yield* this.values();
   }
 }
 
