@@ -166,6 +166,10 @@ export class MemoryBus implements Bus {
     return () => void this.paused--;
   }
 
+  canPauseSender(): boolean {
+    return this.canPause;
+  }
+
   job(task: Task): void {
     this.#defer(() => {
       if (task.next().done !== true) this.job(task);

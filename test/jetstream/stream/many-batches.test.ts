@@ -1,0 +1,109 @@
+/** Many open fast batches on one stream: their acknowledgements, their limits and the stream's buffer. */
+import { deepEqual, equal } from "node:assert/strict";
+import { test } from "node:test";
+import { DEFAULT_OPTIONS } from "../../../src/jetstream/index.ts";
+import { Harness, type HarnessOptions } from "../harness.ts";
+
+function hub(
+  options: HarnessOptions = {},
+  { canPause = true, sharesLink = false, body = "21.5" } = {},
+) {
+  const h = new Harness(options);
+  h.addStream({ allow_batched: true });
+  const bus = Object.assign(h.bus(), { canPause, isLeafLinked: !canPause });
+  const links: object[] = [];
+  // Each batch has its own link, unless they share one.
+  const send = (id: number, flow: number, seq: number, operation = Math.min(seq - 1, 1)): void => {
+    bus.leafLink = links[sharesLink ? 0 : id] ??= {};
+    h.send("s.a", body, "", `in.${id}.${flow}.fail.${seq}.${operation}.$FI`);
+    if (seq === 1) h.advance();
+  };
+  /** Sends a whole batch with the ID 0, and returns its answers. */
+  const batch = (flow: number, count: number) => {
+    const answers = h.subscribe("in.0.>");
+    for (let seq = 1; seq < count; seq++) {
+      send(0, flow, seq);
+      h.advance();
+    }
+    send(0, flow, count, 2);
+    h.advance(10);
+    answers.close();
+    return answers.map(({ json }) => json);
+  };
+  return { h, send, batch };
+}
+
+for (const [sender, canPause] of [
+  ["a client", true],
+  ["a link", false],
+] as const) {
+  test(`beside 1,100 open batches, the readings of ${sender} keep their flow`, () => {
+    const { send, batch } = hub({}, { canPause });
+    for (let id = 1; id <= 1100; id++) send(id, 46, 1);
+    deepEqual(
+      batch(46, 100).map(({ type, seq, msgs, count }) => (type === "ack" ? [seq, msgs] : count)),
+      [[0, 46], [46, 46], [92, 46], 100],
+    );
+  });
+}
+
+test("a batch is answered at least once in 500 messages", () => {
+  deepEqual(
+    hub()
+      .batch(65_535, 1001)
+      .map(({ seq }) => seq),
+    [0, 500, 1000, 1001],
+  );
+});
+
+test("configured limits of a stream and of the server apply to fast batches", () => {
+  for (const limit of [{ maxBatchesPerStream: 2 }, { maxBatchesTotal: 2 }]) {
+    const { send, batch } = hub({ limits: { ...DEFAULT_OPTIONS.limits, ...limit } });
+    for (const id of [1, 2]) send(id, 10, 1);
+    equal(batch(10, 2)[0].error.err_code, 10211);
+    send(1, 10, 2, 2);
+    equal(batch(10, 2).at(-1).count, 2);
+  }
+});
+
+test("large messages over a link do not overflow the stream's buffer", () => {
+  const [publishers, count, body] = [20, 60, "x".repeat(1000)];
+  const options = { syncInterval: "always", maxBufferedSize: 200_000 } as const;
+  const { h, send, batch } = hub(options, { canPause: false, body });
+  const answers = h.subscribe("in.>");
+  // Like the official clients, each publisher stays two intervals ahead of its last answer.
+  const states = Array.from({ length: publishers }, () => ({ sent: 0, allowed: 1 }));
+  for (let round = 0; round < 100; round++) {
+    for (const [id, state] of states.entries())
+      while (state.sent < Math.min(count, state.allowed))
+        send(id, 100, ++state.sent, state.sent === count ? 2 : undefined);
+    h.advance(1);
+    for (const { subject, json } of answers.splice(0)) {
+      equal(json.error, undefined);
+      const state = states[Number(subject.split(".")[1])];
+      if (state !== undefined && json.type === "ack") state.allowed = json.seq + 2 * json.msgs;
+    }
+  }
+  equal(h.state().messages, publishers * count);
+  // The closed batches have released their bytes.
+  equal(batch(40, 2)[0].msgs, 40);
+});
+
+test("an idle batch that has reserved the whole budget does not hold back another", () => {
+  const { send, batch } = hub(
+    { maxBufferedSize: 400_000 },
+    { canPause: false, body: "x".repeat(997) },
+  );
+  send(1, 500, 1);
+  const intervals = batch(500, 120).flatMap(({ msgs }) => msgs ?? []);
+  deepEqual(intervals, [1, 2, 4, 8, 16, 32, 50, 50]);
+});
+
+test("the batches of one link share 500 messages, so its queue stays short", () => {
+  const { send, batch } = hub({}, { canPause: false, sharesLink: true });
+  const intervals = () => batch(500, 26).flatMap(({ msgs }) => msgs ?? []);
+  for (let id = 1; id < 50; id++) send(id, 500, 1);
+  deepEqual(intervals(), [1, 2, 4, 8, 10, 10]);
+  for (let id = 1; id < 50; id++) send(id, 500, 2, 2);
+  deepEqual(intervals(), [500]);
+});
