@@ -1,5 +1,5 @@
 /** A `$share` group gives each job to one member, however long that member takes. */
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { MqttSite, type Worker } from "./mqtt-site.ts";
 import { MINUTE, SECOND } from "./site.ts";
@@ -12,6 +12,7 @@ const GROUP = "$share/workers/job";
 const WINDOW = "max_ack_pending: 8";
 const NEVER = Infinity;
 const ONE_AT_A_TIME = { v5: true, properties: bytes(0x21) + u16(1) };
+const TWO_AT_A_TIME = { v5: true, properties: bytes(0x21) + u16(2) };
 const SMALL_PACKETS = { v5: true, properties: bytes(0x27) + u32(100) };
 
 const NO_REPEATS = 'server_metadata { "frond.mqtt_repeat": "false" }';
@@ -136,15 +137,58 @@ for (const stuckAt of [["hub"], ["hub", "a"]])
     deepEqual(sorted(heldBy(stuck), working.got), jobs);
   });
 
-test("a member that has stopped acknowledging gets no new jobs while another works", async (t) => {
+test("a member that has stopped acknowledging gets at most 20 jobs while another works", async (t) => {
   const site = await MqttSite.start(t, []);
   const stuck = await site.worker("hub", GROUP, NEVER);
-  const first = await site.publish(1);
+  const jobs = await site.publish(1);
   const working = await site.worker("hub", GROUP, 10);
   await run(20 * SECOND);
-  const later = await site.publish(50);
+  jobs.push(...(await site.publish(100)));
   await run(SECOND);
-  deepEqual([stuck.got, working.got], [first, later]);
+  deepEqual([stuck.got.length, gotBy([stuck, working])], [20, jobs]);
+});
+
+test("a stalled member gets jobs only up to its Receive Maximum", async (t) => {
+  const site = await MqttSite.start(t, []);
+  const stuck = await site.worker("hub", GROUP, NEVER, TWO_AT_A_TIME);
+  const jobs = await site.publish(1);
+  const working = await site.worker("hub", GROUP, 10);
+  await run(20 * SECOND);
+  jobs.push(...(await site.publish(40)));
+  await run(SECOND);
+  deepEqual([stuck.got.length, gotBy([stuck, working])], [2, jobs]);
+});
+
+for (const [place, block] of [
+  ["hub", ""],
+  ["a", ""],
+  ["hub", 'ack_wait: "30s"'],
+] as const)
+  test(`a member at ${place} that has skipped a job keeps its turn (${block || "default"})`, async (t) => {
+    const site = await MqttSite.start(t, [place], block);
+    const failed = await site.worker(place, GROUP, 10, { v5: true });
+    failed.skips = 1;
+    await site.publish(1);
+    const other = await site.worker(place, GROUP, 10);
+    await run(25 * SECOND);
+    const jobs = await site.publish(40);
+    await run(SECOND);
+    ok(failed.done.length > 0);
+    deepEqual(sorted(failed.done, other.done).slice(-40), jobs);
+  });
+
+test("the log names a member once that has been stalled for a minute, and no slow one", async (t) => {
+  const site = await MqttSite.start(t, []);
+  await site.worker("hub", GROUP, NEVER, { id: "hung", v5: true });
+  await site.worker("hub", "$share/others/job", 45 * SECOND, { id: "slow", v5: true });
+  await site.publish(5);
+  await run(55 * SECOND);
+  deepEqual(site.logged("ack_wait"), []);
+  await run(20 * SECOND);
+  equal(site.logged("ack_wait").length, 1);
+  await run(3 * MINUTE);
+  equal(site.logged("ack_wait").length, 1);
+  match(site.logged("ack_wait").join(), /"hung" .* "\$share\/workers\/job" .* holds 5\./);
 });
 
 for (const [from, to] of [

@@ -46,6 +46,11 @@ export class MqttSite {
     return this.#lines.get(name) as Line;
   }
 
+  /** The lines of all servers' logs that contain `text`. */
+  logged(text: string): string[] {
+    return this.#log.filter((line) => line.includes(text));
+  }
+
   async connect(name: string, login: Login = {}): Promise<Client> {
     const client = mqtt.Client.open({ inner: this.server(name) } as never, login.v5);
     client.send(mqtt.connectPacket(login));
@@ -55,25 +60,31 @@ export class MqttSite {
   }
 
   /** `pace` is the time for one job, or Infinity for a worker that never acknowledges. */
-  async worker(name: string, filter: string, pace: number, login: Login = {}): Promise<Worker> {
+  async worker(
+    name: string,
+    filter: string,
+    pace: number,
+    login: Login = {},
+    qos = 1,
+  ): Promise<Worker> {
     const client = await this.connect(name, login);
-    const worker = new Worker(client, pace);
+    const worker = new Worker(client, pace, qos);
     if (client.received.charCodeAt(2) === 1) return worker;
-    const properties = login.v5 === true ? mqtt.bytes(0) : "";
-    client.send(mqtt.packet(0x82, mqtt.u16(1) + properties + mqtt.field(filter) + mqtt.bytes(1)));
+    worker.subscribe(filter);
     await run(3 * SECOND);
     return worker;
   }
 
-  /** Publishes numbered jobs on `job` at the hub, and returns their numbers. */
-  async publish(count: number, size = 0): Promise<number[]> {
+  /** Publishes numbered jobs at the hub, and returns their numbers. The topic must end in `job`. */
+  async publish(count: number, size = 0, topic = "job", qos = 1): Promise<number[]> {
     const client = await this.connect("hub");
     const jobs = Array.from({ length: count }, () => ++this.#published);
-    for (const job of jobs)
-      client.send(
-        mqtt.packet(0x32, `${mqtt.field("job")}${mqtt.u16(job)}<${job}>${" ".repeat(size)}`),
-      );
-    await runUntil(() => client.received.length === 4 * (count + 1), SECOND);
+    for (const job of jobs) {
+      const body = `${mqtt.field(topic)}${mqtt.u16(job)}<${job}>${" ".repeat(size)}`;
+      client.send(mqtt.packet(0x30 | (qos << 1), body));
+      if (qos === 2) client.ack(mqtt.PUBREL, job);
+    }
+    await runUntil(() => client.received.length === 4 * (qos * count + 1), SECOND);
     client.drop();
     return jobs;
   }
@@ -97,19 +108,25 @@ export class Worker {
   readonly done: number[] = [];
   /** It fails at these jobs once, and asks for a retry by not acknowledging them. */
   readonly failing = new Set<number>();
+  /** It also fails at this many of its next jobs. */
+  skips = 0;
+  /** The time for each job that arrives from now on. */
+  pace: number;
   readonly #client: Client;
-  readonly #pace: number;
+  readonly #qos: number;
   #freeAt = 0;
   #hasLeft = false;
   #read = 0;
 
-  constructor(client: Client, pace: number) {
+  constructor(client: Client, pace: number, qos: number) {
     this.#client = client;
-    this.#pace = pace;
+    this.pace = pace;
+    this.#qos = qos;
     const take = client.take.bind(client);
     client.take = (chunk) => {
       take(chunk);
       this.#readJobs();
+      if (qos === 2) this.#complete(chunk);
     };
     this.#readJobs();
   }
@@ -119,9 +136,38 @@ export class Worker {
     return [...new Set(this.got)];
   }
 
+  /** Every job that has arrived, and that it has not acknowledged. */
+  get open(): number[] {
+    const done = new Set(this.done);
+    return this.held.filter((job) => !done.has(job));
+  }
+
+  subscribe(filter: string): void {
+    this.#request(0x82, mqtt.field(filter) + mqtt.bytes(this.#qos));
+  }
+
+  unsubscribe(filter: string): void {
+    this.#request(0xa2, mqtt.field(filter));
+  }
+
   leave(): void {
     this.#hasLeft = true;
     this.#client.drop();
+  }
+
+  #request(type: number, body: string): void {
+    const properties = this.#client.v5 ? mqtt.bytes(0) : "";
+    this.#client.send(mqtt.packet(type, mqtt.u16(1) + properties + body));
+  }
+
+  /** Answers each PUBREL. */
+  #complete(chunk: Uint8Array): void {
+    const text = Buffer.from(chunk).toString("latin1");
+    const start = mqtt.bytes(0x62, 2);
+    for (let at = text.indexOf(start); at >= 0; at = text.indexOf(start, at + 4)) {
+      const answer = mqtt.packet(0x70, text.slice(at + 2, at + 4));
+      clock.after(0, () => this.#client.send(answer));
+    }
   }
 
   #readJobs(): void {
@@ -131,12 +177,16 @@ export class Worker {
     for (const { 0: whole, 1: high, 2: low, 3: job, index } of client.received.matchAll(packet)) {
       this.#read = index + whole.length;
       this.got.push(Number(job));
-      if (this.#pace === Infinity) continue;
-      this.#freeAt = Math.max(this.#freeAt, clock.now) + this.#pace;
+      if (this.pace === Infinity) continue;
+      if (this.skips > 0) {
+        this.skips--;
+        this.failing.add(Number(job));
+      }
+      this.#freeAt = Math.max(this.#freeAt, clock.now) + this.pace;
       clock.after(this.#freeAt - clock.now, () => {
         if (this.#hasLeft || this.failing.delete(Number(job))) return;
         this.done.push(Number(job));
-        client.send(mqtt.packet(0x40, `${high}${low}`));
+        client.send(mqtt.packet(this.#qos === 2 ? 0x50 : 0x40, `${high}${low}`));
       });
     }
   }

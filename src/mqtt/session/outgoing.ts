@@ -90,6 +90,15 @@ export class Outgoing {
     this.#timer = context.port.timer(() => this.#repeat(context.engine.now));
   }
 
+  /** Whether the client's window has room, and no delivery waits for it. */
+  get hasRoom(): boolean {
+    return this.#waiting.size === 0 && this.#inFlight.size < this.#window;
+  }
+
+  get #window(): number {
+    return Math.min(this.#context.host.settings.maxAckPending, this.#client.receiveMaximum);
+  }
+
   add(delivery: OutgoingPublish): void {
     if (delivery.receipt !== null) delivery.receipt.open++;
     else if (delivery.message !== null) {
@@ -216,7 +225,7 @@ export class Outgoing {
   #fill(): void {
     const { engine, host, encoder } = this.#context;
     const maxBytes = engine.options.maxPending * IN_FLIGHT_SHARE;
-    const window = Math.min(host.settings.maxAckPending, this.#client.receiveMaximum);
+    const window = this.#window;
     const qos2Window = this.#client.isV5 ? window : host.settings.maxQos2Pending;
     while (this.#inFlight.size < window && this.#qos2InFlight < qos2Window) {
       const delivery = this.#waiting.first;

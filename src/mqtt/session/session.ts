@@ -540,6 +540,7 @@ export class Session implements FeedReader {
         memory: (this.#shareMemory ??= new ShareMemory(this.#store)),
         deliveries: this.deliveries,
         link: this.#client.link,
+        clientId: this.#client.clientId,
         isReading: () => this.isReading,
         sessionLifetime: () => this.#lifetime,
         storeFailed: (error) => this.#client.storeFailed(error),

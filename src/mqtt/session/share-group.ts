@@ -8,7 +8,7 @@
  * 4. Otherwise it stays in the consumer, for members that are elsewhere or away. The readers whose rules have
  *    changed move to the consumer for their new rules, so that such messages do not fill their window.
  *
- * A stalled reader (see `share-holders.ts`) takes a message only after the other readers on this server, and
+ * A full reader (see `share-holders.ts`) takes a message only after the other readers on this server, and
  * after members on other servers have had a few chances.
  *
  * Those chances would use up the tries of step 2, after which a server discards a message. A server whose
@@ -35,8 +35,8 @@ const IN_PROGRESS = textRange("+WPI");
 /** Further messages are not noted, and return to the group after `ack_wait`. */
 const MAX_HELD = 65_536;
 const MAX_OVERSIZED_DELIVERIES = 10;
-/** A stalled reader takes each fifth delivery of a message, because all members may be stalled. */
-const STALLED_TURN = 5;
+/** A full reader takes each fifth delivery of a message, because all members may be full. */
+const FULL_TURN = 5;
 
 /** `open`: the reader has it already. `notForMe`: the reader is leaving, or gets it from another consumer. */
 export type Verdict = "wanted" | "open" | "denied" | "tooLarge" | "notForMe";
@@ -54,7 +54,7 @@ export interface SharedMessage {
 export interface GroupReader {
   /** Whether the consumer's name still describes the member's rules. */
   readonly isCurrent: boolean;
-  readonly isStalled: boolean;
+  readonly isFull: boolean;
   readonly hasSizeLimit: boolean;
   judge(message: SharedMessage): Verdict;
   take(message: SharedMessage): void;
@@ -109,9 +109,9 @@ export class ShareGroup {
     return this.#held.size;
   }
 
-  /** Whether a member is known that could take over from a stalled one. */
+  /** Whether a member is known that could take over from a full one. */
   get hasTaker(): boolean {
-    for (const { isStalled } of this.#readers) if (!isStalled) return true;
+    for (const { isFull } of this.#readers) if (!isFull) return true;
     return this.#remoteMembers().length > 0;
   }
 
@@ -147,27 +147,27 @@ export class ShareGroup {
     store.rules.deliveredOver(source);
     const isDeniedByLink = store.rules.deniesDelivery(m, deliveryInfo);
     const message = { m, seq, subject, ackSubject, isDeniedByLink };
-    if (!reader.isStalled && reader.judge(message) === "wanted") reader.take(message);
+    if (!reader.isFull && reader.judge(message) === "wanted") reader.take(message);
     else this.#passOn(source, message);
   }
 
   #passOn(source: Link | null, message: SharedMessage): void {
     const denied: GroupReader[] = [];
     let [isTooLarge, isOpen] = [false, false];
-    let stalled: GroupReader | undefined;
+    let full: GroupReader | undefined;
     for (const reader of this.#readers) {
       const verdict = reader.judge(message);
       if (verdict === "denied") denied.push(reader);
       isTooLarge ||= verdict === "tooLarge";
       isOpen ||= verdict === "open";
       if (verdict !== "wanted") continue;
-      if (!reader.isStalled) return this.#give(reader, message);
-      stalled ??= reader;
+      if (!reader.isFull) return this.#give(reader, message);
+      full ??= reader;
     }
-    if (stalled !== undefined || isOpen) {
-      const mayOffer = deliveryInfo.attempt % STALLED_TURN > 0 && !this.hasSizeLimitElsewhere;
+    if (full !== undefined || isOpen) {
+      const mayOffer = deliveryInfo.attempt % FULL_TURN > 0 && !this.hasSizeLimitElsewhere;
       const isOffered = mayOffer && this.#offerElsewhere(source, message);
-      if (!isOffered && stalled !== undefined) this.#give(stalled, message);
+      if (!isOffered && full !== undefined) this.#give(full, message);
       return;
     }
     if (isTooLarge) return this.#passOnOversized(source, message);

@@ -9,6 +9,10 @@
  * 3. It widens the consumer's window by the jobs that stalled clients have received, so that they cannot
  *    stop the group. The consumer's metadata has each server's part. An update that a concurrent one has
  *    overwritten therefore shows, and is repeated.
+ *
+ * A stalled member may have hung, or may only have skipped a job and got none since. It therefore keeps its
+ * turn until it is full: its client has received `STALLED_WINDOW` jobs since its last acknowledgement, or its
+ * window has no room.
  */
 import type { Millis, Procedure, Timer } from "../../core/index.ts";
 import { type Answer, wholeConfigOf } from "../store/answers.ts";
@@ -16,7 +20,9 @@ import { CONSUMER_NOT_FOUND } from "../store/feed.ts";
 import { CONSUMER_NOT_SAVED, MESSAGES, type Store } from "../store/store.ts";
 
 /** A third of the default `ack_wait`, so that one lost report moves no job. */
-const INTERVAL: Millis = 10_000;
+export const INTERVAL: Millis = 10_000;
+/** It is Mosquitto's default for a client's open messages. */
+export const STALLED_WINDOW = 20;
 /** Jobs that are returned without a known taker probably come back, so that happens less often. */
 const ROUNDS_PER_RETURN = 3;
 /** The prefix of a server's key in the consumer's metadata. */
@@ -28,7 +34,7 @@ export interface Holder {
   holds(seq: number): boolean;
   /** Does steps 1 and 2. Returns the number of jobs that a stalled client has received. */
   review(): number;
-  /** If the member is stalled, returns the jobs that its client has not received to the group. */
+  /** Returns the jobs that the client has not received to the group. */
   returnUnsent(): void;
 }
 
@@ -114,7 +120,7 @@ export class ShareHolders {
     this.#hasWidened = before > 0;
     if (window <= 0) return;
     if (open >= window && this.#round % ROUNDS_PER_RETURN === 0)
-      for (const holder of this.#holders) holder.returnUnsent();
+      for (const holder of this.#holders) if (holder.isStalled) holder.returnUnsent();
     // A few long jobs are not worth an update.
     if (stalled === before || (before === 0 && 2 * open < window)) return;
     const config = {

@@ -3,6 +3,7 @@ import {
   accountHash,
   collide,
   effort,
+  goQuote,
   type Latin1,
   latin1ToUtf8,
   type Link,
@@ -32,12 +33,19 @@ import {
   ShareGroup,
   type Verdict,
 } from "./share-group.ts";
-import { type Holder, ShareHolders, stalledPartOf } from "./share-holders.ts";
+import {
+  type Holder,
+  INTERVAL,
+  ShareHolders,
+  STALLED_WINDOW,
+  stalledPartOf,
+} from "./share-holders.ts";
 import type { ShareMemory } from "./share-memory.ts";
 
 /** How long a group's queue is kept while no member is connected: at least and at most. */
 const MIN_LIFETIME: Millis = 5000;
 const MAX_LIFETIME: Millis = 24 * 3_600_000;
+const WARN_AFTER: Millis = 60_000;
 const CONSUMER_EXISTS = 10148;
 const QUEUE = "members" as Latin1;
 /** The pauses between the looks at a consumer whose backlog a member is finishing. */
@@ -50,6 +58,7 @@ export interface Member {
   readonly memory: ShareMemory;
   readonly deliveries: Deliveries;
   readonly link: Link;
+  readonly clientId: Latin1;
   /** False while the client is about to close. */
   isReading(): boolean;
   sessionLifetime(): Millis;
@@ -98,8 +107,6 @@ interface Job {
 }
 
 export class ShareReader implements GroupReader, Holder {
-  /** The member had open jobs for a whole interval between two reviews, and has acknowledged none since. */
-  isStalled = false;
   readonly name: string;
   readonly #member: Member;
   readonly #events: ReaderEvents;
@@ -109,6 +116,11 @@ export class ShareReader implements GroupReader, Holder {
   readonly #open = new Map<number, Job>();
   /** Since the last review, a job has ended or the first has arrived. */
   #hasProgressed = false;
+  /** The whole intervals between reviews in which the member had open jobs, since a job has last ended. */
+  #stalledFor: Millis = 0;
+  /** The jobs that the client has received since a job has last ended. */
+  #unanswered = 0;
+  #hasWarned = false;
   #joined: { readonly sub: Subscription; readonly group: ShareGroup } | null = null;
   #state: "current" | "retired" | "finishing" | "finished" | "stopped" = "current";
   /** Later messages come from the member's next consumer. */
@@ -127,6 +139,15 @@ export class ShareReader implements GroupReader, Holder {
 
   get isFinishing(): boolean {
     return this.#state === "finishing";
+  }
+
+  get isStalled(): boolean {
+    return this.#stalledFor > 0;
+  }
+
+  get isFull(): boolean {
+    if (!this.isStalled) return false;
+    return this.#unanswered >= STALLED_WINDOW || !this.#member.deliveries.outgoing.hasRoom;
   }
 
   get hasJobs(): boolean {
@@ -214,12 +235,15 @@ export class ShareReader implements GroupReader, Holder {
     const settled = (): void => {
       if (receipt.open > 0 || !this.#open.delete(seq)) return;
       this.#hasProgressed = true;
-      this.isStalled = false;
+      this.#stalledFor = this.#unanswered = 0;
       memory.release(size);
       answer(store, ackSubject, isWanted);
       if (this.#state === "finished" && this.#open.size === 0) this.#events.finished();
     };
-    const mayBeSent = (): boolean => (job.isSent = isWanted = deliveries.mayShare(filter, subject));
+    const mayBeSent = (): boolean => {
+      this.#unanswered++;
+      return (job.isSent = isWanted = deliveries.mayShare(filter, subject));
+    };
     const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled }, mayBeSent };
     const job: Job = { ackSubject, receipt, isSent: false };
     this.#open.set(seq, job);
@@ -235,16 +259,19 @@ export class ShareReader implements GroupReader, Holder {
   review(): number {
     const { store } = this.#member;
     const mayStall = this.#joined?.group.hasSizeLimitElsewhere !== true;
-    this.isStalled = mayStall && this.hasJobs && !this.#hasProgressed;
+    const isStalled = mayStall && this.hasJobs && !this.#hasProgressed;
+    this.#stalledFor = isStalled ? this.#stalledFor + INTERVAL : 0;
     this.#hasProgressed = false;
-    if (this.isStalled && this.#joined?.group.hasTaker !== false) this.returnUnsent();
+    if (isStalled && this.#joined?.group.hasTaker !== false) this.returnUnsent();
     const jobs = [...this.#open.values()];
     if (this.#keepsJobs) for (const { ackSubject } of jobs) reportProgress(store, ackSubject);
-    return this.isStalled ? jobs.filter(({ isSent }) => isSent).length : 0;
+    const held = isStalled ? jobs.filter(({ isSent }) => isSent).length : 0;
+    if (held > 0 && this.#stalledFor >= WARN_AFTER) this.#warnOnce(held);
+    return held;
   }
 
   returnUnsent(): void {
-    const unsent = this.isStalled ? [...this.#open.values()].filter(({ isSent }) => !isSent) : [];
+    const unsent = [...this.#open.values()].filter(({ isSent }) => !isSent);
     if (unsent.length === 0) return;
     this.#return(unsent);
     this.#member.deliveries.outgoing.withdraw(new Set(unsent.map(({ receipt }) => receipt)));
@@ -255,6 +282,14 @@ export class ShareReader implements GroupReader, Holder {
     this.#stop();
     this.#return([...this.#open.values()]);
     ShareHolders.of(this.#member.store, this.name)?.remove(this);
+  }
+
+  #warnOnce(held: number): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const { store, filter, link, clientId } = this.#member;
+    const text = `MQTT client ${goQuote(clientId)} has acknowledged no message of ${goQuote(filter.text)} for a minute, and holds ${held}. Another member gets them when this client disconnects, or after mqtt { ack_wait } if that is set`;
+    store.context.engine.log("warn", link, text);
   }
 
   #return(jobs: readonly Job[]): void {
