@@ -177,6 +177,27 @@ for (const [place, block] of [
     deepEqual(sorted(failed.done, other.done).slice(-40), jobs);
   });
 
+for (const [from, to] of [
+  ["hub", "hub"],
+  ["a", "hub"],
+] as const)
+  test(`a member at ${from} that unsubscribes keeps the jobs that it has received`, async (t) => {
+    const site = await MqttSite.start(t, [from, to]);
+    const leaver = await site.worker(from, GROUP, 50 * SECOND, TWO_AT_A_TIME);
+    leaver.failing.add(2);
+    await site.publish(4);
+    const other = await site.worker(to, GROUP, 0);
+    leaver.unsubscribe(GROUP);
+    await run(SECOND);
+    deepEqual(sorted(other.got), [3, 4]);
+    await site.publish(1);
+    await run(2 * MINUTE);
+    deepEqual([leaver.got, leaver.done, sorted(other.got)], [[1, 2], [1], [3, 4, 5]]);
+    leaver.leave();
+    await run(SECOND);
+    deepEqual(sorted(other.got), [2, 3, 4, 5]);
+  });
+
 test("the log names a member once that has been stalled for a minute, and no slow one", async (t) => {
   const site = await MqttSite.start(t, []);
   await site.worker("hub", GROUP, NEVER, { id: "hung", v5: true });

@@ -95,6 +95,8 @@ export class Session implements FeedReader {
   readonly #inMemory: boolean;
   readonly #filters = new Map<Latin1, Filter>();
   #shares: Map<Filter, Share> | null = null;
+  /** The shared subscriptions that have ended while the client had open jobs from them. */
+  #endedShares: Share[] | null = null;
   #shareMemory: ShareMemory | null = null;
   #storedFilterBytes = 0;
   /** See `SessionRecord`. */
@@ -355,6 +357,7 @@ export class Session implements FeedReader {
     this.deliveries.close();
     this.#feed?.close();
     for (const share of this.#shares?.values() ?? []) share.leave();
+    for (const share of this.#endedShares ?? []) share.leave();
     return this.#feed !== null || this.isPresent;
   }
 
@@ -528,9 +531,11 @@ export class Session implements FeedReader {
   *#updateShares(): Procedure {
     for (const [filter, share] of this.#shares ?? []) {
       if (!filter.isRemoved && filter.qos > 0) continue;
-      share.leave();
+      share.unsubscribe();
       this.#shares?.delete(filter);
+      (this.#endedShares ??= []).push(share);
     }
+    this.#endedShares &&= this.#endedShares.filter(({ hasJobs }) => hasJobs);
     for (const filter of this.#filters.values()) {
       if (this.#isClosed) return;
       if (filter.queue === "" || filter.qos === 0 || this.#shares?.has(filter) === true) continue;

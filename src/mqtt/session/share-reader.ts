@@ -1,4 +1,7 @@
-/** One member's reading of one consumer of a shared subscription. Its unacknowledged messages return to the group when it leaves. */
+/**
+ * One member's reading of one consumer of a shared subscription. A job that the client has received returns to
+ * the group when the connection ends. An UNSUBSCRIBE returns only the jobs that have not been sent.
+ */
 import {
   accountHash,
   collide,
@@ -276,6 +279,11 @@ export class ShareReader implements GroupReader, Holder {
     this.#return(unsent);
     this.#member.deliveries.outgoing.withdraw(new Set(unsent.map(({ receipt }) => receipt)));
     if (this.#state === "finished" && this.#open.size === 0) this.#events.finished();
+  }
+
+  unsubscribe(): void {
+    this.#stop();
+    this.returnUnsent();
   }
 
   leave(): void {

@@ -24,6 +24,14 @@ export class Share {
     this.#record();
   }
 
+  get hasJobs(): boolean {
+    return this.#readers.some(({ hasJobs }) => hasJobs);
+  }
+
+  get #readers(): ShareReader[] {
+    return [this.#current, ...this.#earlier];
+  }
+
   /** Creates the group's consumer if necessary. A persistent member extends its lifetime. */
   *join(): Procedure {
     const { store } = this.#member;
@@ -37,8 +45,13 @@ export class Share {
     for (const reader of waiting) this.#start(reader.finish(lastSeq ?? Infinity));
   }
 
+  /** The client can still acknowledge the jobs that it has received, so `leave` must follow. */
+  unsubscribe(): void {
+    for (const reader of this.#readers) reader.unsubscribe();
+  }
+
   leave(): void {
-    for (const reader of [this.#current, ...this.#earlier]) reader.leave();
+    for (const reader of this.#readers) reader.leave();
   }
 
   #newReader(name: string): ShareReader {

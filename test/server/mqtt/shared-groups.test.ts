@@ -232,7 +232,11 @@ test("a member that is unsubscribing takes no jobs while its session is being st
   // The acknowledgement makes the hub deliver another job, which arrives before the stored session's answer.
   leaving.ack(PUBACK, first.id);
   await leaving.unsubscribe(FILTER);
-  await work(jobs("a", 19, 1), await member(hub, "kept", PERSISTENT));
+  const kept = await member(hub, "kept", PERSISTENT);
+  // The member has received the jobs up to `a7`, and keeps them while it is connected.
+  deepEqual(await work(jobs("a", 12, 8), kept), [jobs("a", 12, 8)]);
+  leaving.drop();
+  await work(jobs("a", 7, 1), kept);
   await leaf.stop();
 });
 
