@@ -79,7 +79,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   repeatsMqtt: {
     key: "frond.mqtt_repeat",
     description:
-      'Whether a connected MQTT 3 client gets an unacknowledged message again after `ack_wait`. With "false", only a reconnect repeats it, so a slow client handles each message once.',
+      'Whether a connected MQTT 3 client gets an unacknowledged message again after `ack_wait`. With "false", a slow client handles each message once: the server repeats a message only after a reconnect, or if the client has skipped it and it blocks later messages.',
     default: "true",
     example: "false",
     expected: '"true" or "false"',

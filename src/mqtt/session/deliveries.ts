@@ -82,6 +82,8 @@ export class Deliveries {
   rewound(seq: number): void {
     this.#earlier = null;
     this.sentBefore = Math.min(this.sentBefore, seq);
+    const outgoing = this.#outgoing;
+    if (outgoing !== null) outgoing.lastAcknowledged = Math.min(outgoing.lastAcknowledged, seq);
   }
 
   /** The progress so far, including what was recorded earlier and has not been delivered again. */
@@ -169,7 +171,7 @@ export class Deliveries {
       const key = this.#earlier === null ? "" : `${receipt.seq} ${copy}`;
       const id = this.#earlier?.get(key);
       if (this.#earlier?.delete(key) === true && this.#earlier.size === 0) this.#earlier = null;
-      if (id === 0) this.outgoing.remember(receipt, copy);
+      if (id === 0) this.outgoing.acknowledgedEarlier(receipt, copy);
       else this.#addStored((kept ??= this.#context.encoder.keep()), filter, receipt, copy, id ?? 0);
       copy++;
     }

@@ -62,6 +62,8 @@ export interface OutgoingClient extends Recipient {
 export class Outgoing {
   /** The highest sequence of the session's feed that was sent. */
   lastSent = 0;
+  /** The highest sequence of the session's feed that the client has acknowledged. */
+  lastAcknowledged = 0;
   /** The deliveries that no consumer's window limits. A feed counts the others. */
   readonly unstored: QueueMemory;
   readonly order: TopicOrder;
@@ -120,6 +122,20 @@ export class Outgoing {
     this.#fill();
   }
 
+  /** The deliveries of a message that the client has received and not answered. */
+  sentOf(receipt: Receipt): OutgoingPublish[] {
+    return [...this.#inFlight.values()].filter(
+      (one) => one.receipt === receipt && one.message !== null,
+    );
+  }
+
+  sendAgain(deliveries: readonly OutgoingPublish[]): void {
+    for (const delivery of deliveries) {
+      delivery.isDuplicate = true;
+      this.#transmit(delivery);
+    }
+  }
+
   /** Continues an exchange of an earlier connection with its PUBREL. */
   resumeRelease(id: number): void {
     const delivery = new OutgoingPublish(null, 2);
@@ -145,7 +161,7 @@ export class Outgoing {
     if (delivery.turn !== null) this.#turns.acknowledged(delivery.turn, this.#context.engine.now);
     this.#inFlight.delete(id);
     this.#inFlightBytes -= sizeOf(delivery);
-    delivery.onRead?.(true);
+    this.#answered(delivery);
     this.#settle(delivery);
     this.#fill();
   }
@@ -162,7 +178,7 @@ export class Outgoing {
     if (delivery.sentAt === Infinity) return;
     this.#inFlightBytes -= sizeOf(delivery);
     this.#uncount(delivery);
-    delivery.onRead?.(true);
+    this.#answered(delivery);
     delivery.message = null;
     delivery.sentAt = Infinity;
     this.#save(() => {
@@ -209,8 +225,14 @@ export class Outgoing {
     );
   }
 
+  /** The client has acknowledged this copy on an earlier connection. */
+  acknowledgedEarlier(receipt: Receipt, copy: number): void {
+    this.lastAcknowledged = Math.max(this.lastAcknowledged, receipt.seq);
+    this.#remember(receipt, copy);
+  }
+
   /** Records that a copy is complete, for as long as the feed could deliver its message again. */
-  remember(receipt: Receipt, copy: number): void {
+  #remember(receipt: Receipt, copy: number): void {
     const completed = this.#completed;
     while (completed.first?.receipt?.isPassed === true) completed.shift();
     if (!receipt.isPassed) completed.push({ receipt, copy });
@@ -251,6 +273,13 @@ export class Outgoing {
       }
       this.#dequeued(delivery);
     }
+  }
+
+  #answered(delivery: OutgoingPublish): void {
+    const { receipt, copy } = delivery;
+    delivery.onRead?.(true);
+    if (receipt !== null && copy !== SHARED_COPY && receipt.seq > this.lastAcknowledged)
+      this.lastAcknowledged = receipt.seq;
   }
 
   #dequeued({ message, copy }: OutgoingPublish): void {
@@ -296,7 +325,7 @@ export class Outgoing {
     delivery.receipt = null;
     receipt.open--;
     receipt.feed.settled();
-    this.remember(receipt, delivery.copy);
+    this.#remember(receipt, delivery.copy);
   }
 
   #repeat(now: Millis): void {
@@ -313,10 +342,7 @@ export class Outgoing {
       if (dueAt > now) next = Math.min(next, dueAt);
       else if (repeats && !isBacklogged) due.push(delivery);
     }
-    for (const delivery of due) {
-      delivery.isDuplicate = true;
-      this.#transmit(delivery);
-    }
+    this.sendAgain(due);
     this.#timer.set(this.#inFlight.size > 0 ? next : 0);
   }
 }

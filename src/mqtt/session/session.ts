@@ -36,6 +36,7 @@ import { RetainedReplay } from "./retained-replay.ts";
 import { Share } from "./share.ts";
 import { ShareMemory } from "./share-memory.ts";
 import { consumerFor } from "./share-reader.ts";
+import { SkippedMessages } from "./skipped.ts";
 import { StoredFilters } from "./stored-filters.ts";
 
 /** How long the consumer of a session that is not persistent outlives a crash or a link failure. */
@@ -105,6 +106,8 @@ export class Session implements FeedReader {
   #areConsumersStale = false;
   #replay: RetainedReplay | null = null;
   #feed: Feed | null = null;
+  /** It exists once the feed has been full. */
+  #skipped: SkippedMessages | null = null;
   /** The subjects that the consumer is configured for. */
   #subjects = "";
   /** The earlier record, until its filters have been restored. */
@@ -163,6 +166,14 @@ export class Session implements FeedReader {
   rewound(seq: number): void {
     this.#limitSince(seq);
     this.deliveries.rewound(seq);
+    this.#forgetSkipped();
+  }
+
+  full(): void {
+    if (this.#feed === null) return;
+    const { outgoing } = this.deliveries;
+    this.#skipped ??= new SkippedMessages(this.#store.context, this.#client, outgoing, this.#feed);
+    this.#skipped.watch();
   }
 
   /** Continues the earlier session after CONNACK: its filters, then its unfinished deliveries. */
@@ -356,6 +367,7 @@ export class Session implements FeedReader {
     this.#isClosed = true;
     this.deliveries.close();
     this.#feed?.close();
+    this.#forgetSkipped();
     for (const share of this.#shares?.values() ?? []) share.leave();
     for (const share of this.#endedShares ?? []) share.leave();
     return this.#feed !== null || this.isPresent;
@@ -364,6 +376,11 @@ export class Session implements FeedReader {
   /** Gives the consumer the lifetime that DISCONNECT has set. */
   *updateLifetime(): Procedure {
     if (this.#feed !== null) yield* this.#configure(this.deliveries.stored, true);
+  }
+
+  #forgetSkipped(): void {
+    this.#skipped?.close();
+    this.#skipped = null;
   }
 
   #mayReceive(m: Message): boolean {
@@ -507,6 +524,7 @@ export class Session implements FeedReader {
     if (subjects.length === 0) {
       const feed = this.#feed;
       this.#feed = null;
+      this.#forgetSkipped();
       if (feed !== null) yield* feed.remove();
       return;
     }

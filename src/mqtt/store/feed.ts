@@ -96,6 +96,8 @@ export interface FeedReader {
   take(m: Message, receipt: Receipt): void;
   /** The stream has lost the messages after `seq`, and has given their sequences to new ones. */
   rewound?(seq: number): void;
+  /** The feed has changed, and can take no more until its floor rises. */
+  full?(): void;
 }
 
 type FeedConfig = Readonly<Record<"durable_name" | "deliver_subject" | "ack_policy", string>>;
@@ -123,6 +125,8 @@ export class Feed {
   readonly #memory: QueueMemory;
   /** While messages are skipped, the number of messages that fitted into memory. Otherwise 0. */
   #fitted = 0;
+  /** The consumer's `max_ack_pending`. Settled messages above the floor count against it too. */
+  #window = Infinity;
   #settings: object = {};
   #sub: Subscription | null = null;
   #lastTaken: number;
@@ -143,6 +147,12 @@ export class Feed {
     this.floor = this.#lastTaken = floor;
   }
 
+  /** The open message that the floor must pass before the feed can take another. */
+  get oldestIfFull(): Receipt | undefined {
+    const isFull = this.#fitted > 0 || this.#receipts.size >= this.#window;
+    return isFull && !this.#isClosed ? this.#receipts.first : undefined;
+  }
+
   /**
    * Creates or updates the consumer, and starts reading. Returns the number of messages waiting.
    * With `isKnown`, a consumer that a full disk keeps from being saved is read all the same.
@@ -156,6 +166,7 @@ export class Feed {
     let info = yield* this.#store.call(action, { stream_name: name, config }, ...tolerated);
     if (info.error !== undefined)
       info = yield* this.#store.call(`CONSUMER.INFO.${name}.${this.#name}`, null);
+    this.#window = info.config?.max_ack_pending ?? Infinity;
     if (this.#sub === null && !this.#isClosed) {
       this.deliveredBefore = info.delivered?.stream_seq ?? 0;
       this.#lastConsumerSeq = info.delivered?.consumer_seq ?? 0;
@@ -176,6 +187,11 @@ export class Feed {
 
   /** Called when the `open` count of a receipt has dropped. */
   settled(): void {
+    this.#raiseFloor();
+    if (this.oldestIfFull !== undefined) this.#reader.full?.();
+  }
+
+  #raiseFloor(): void {
     const receipts = this.#receipts;
     if (receipts.first?.open !== 0) return;
     while (receipts.first?.open === 0) {
@@ -235,7 +251,10 @@ export class Feed {
       if (seq <= this.floor) this.#ackSoon();
       return 1;
     }
-    if (this.#memory.exceeded !== null) this.#fitted ||= this.#receipts.size;
+    if (this.#fitted === 0 && this.#memory.exceeded !== null) {
+      this.#fitted = this.#receipts.size;
+      this.#reader.full?.();
+    }
     if (this.#fitted > 0) return 1;
     this.#lastTaken = seq;
     if (info.date > this.latestDate) this.latestDate = info.date;
