@@ -9,7 +9,6 @@ import {
   decodeWhole,
   encodeBase64Url,
   readAccount,
-  isPublicKey,
   peekClaims,
   type Crypto,
 } from "../auth/index.ts";
@@ -33,6 +32,8 @@ import {
 import { Refusal } from "./refusal.ts";
 import {
   hasOverflow,
+  isTaggedClosed,
+  lacksOwnerClaims,
   peekToken,
   storedClaims,
   type StoredToken,
@@ -126,8 +127,12 @@ export class ServiceAccounts {
       const stored = await this.#beforePush(account, row, text);
       const context = { crypto, row, limits: plan.limits, operators: this.settings.operators };
       const post = readPost(account, text, { ...context, signingKeys: this.#keysOf(stored) });
+      const closedAt = row === null ? await this.#closedAt(account) : 0;
+      // Anybody may have a copy of a token that we signed, and an old one may lack revocations.
+      if (!post.fresh && (lacksOwnerClaims(text) || (closedAt > 0 && post.issuedAt <= closedAt)))
+        throw new Refusal(409, "REPLAYED", SIGN_AGAIN);
       if (row === null) this.#countNew(address);
-      const before = row ?? { ...EMPTY_ROW, account, plan: plan.name };
+      const before = row ?? { ...EMPTY_ROW, account, plan: plan.name, signedAt: closedAt };
       const known = !post.fresh && isKnown(post, before, storedClaims(crypto, stored ?? ""));
       const ownerClaims = known ? null : post.ownerClaims;
       const draft = {
@@ -149,16 +154,22 @@ export class ServiceAccounts {
 
   /** The token that a push replaces. Without it, only the account's own key can sign a push. */
   async #beforePush(account: string, row: AccountRow | null, text: string): Promise<string | null> {
-    if (row === null) {
-      // A copied file that cannot be read may be newer than the push.
-      if (isPublicKey(account, "account")) await this.served(account);
-      return null;
-    }
+    if (row === null) return null;
     const token = await this.#token(row);
     if (!("fault" in token)) return token.jwt;
     const { issuer } = peekClaims(text.trim());
     if (issuer === account || this.settings.operators.includes(issuer)) return null;
     throw unreadable();
+  }
+
+  /** The issue date of a closed token that was copied into the store; 0 without one. */
+  async #closedAt(account: string): Promise<number> {
+    const token = await this.#read(account);
+    if (token === null) return 0;
+    // A copied file that cannot be read may be newer than the push.
+    if ("fault" in token) throw unreadable();
+    const { issuer, issuedAt } = peekClaims(token.jwt);
+    return this.settings.operators.includes(issuer) && isTaggedClosed(token.jwt) ? issuedAt : 0;
   }
 
   /** The token that is served; null where there is none. Throws a `Refusal` if it is unreadable. */
@@ -168,9 +179,11 @@ export class ServiceAccounts {
     const token = row === null ? await this.#read(account) : await this.#token(row, isSingleHub);
     if (token === null) return null;
     if ("fault" in token) throw unreadable();
+    if (row !== null) return token.jwt;
     // Until a copied file is adopted, only its issuer is checked. Adoption checks its signature.
-    const isOwn = row !== null || this.settings.operators.includes(peekClaims(token.jwt).issuer);
-    return isOwn ? token.jwt : null;
+    const isOwn = this.settings.operators.includes(peekClaims(token.jwt).issuer);
+    // `nsc pull` would replace the owner's claims with those of a closed token.
+    return isOwn && !isTaggedClosed(token.jwt) ? token.jwt : null;
   }
 
   /** What the servers need for this version of an account. */
@@ -183,6 +196,12 @@ export class ServiceAccounts {
       limits: this.limitsOf(row),
       signedAt: row.signedAt,
       operators,
+      ownerClaims: async () => {
+        const file = row.state === "deleted" ? null : await this.#read(account);
+        const jwt = file === null || "fault" in file ? "" : file.jwt;
+        const claims = storedClaims(this.#deps.crypto, jwt);
+        return claims?.account === account ? claims : null;
+      },
       sign: (claims, limits) =>
         signAccount(this.#deps.crypto, signer, claims, limits, row.signedAt),
     };
@@ -221,6 +240,7 @@ export class ServiceAccounts {
     const { crypto } = this.#deps;
     const token = peekToken(row.account, jwt);
     if (token === null) return DAMAGED;
+    if (lacksOwnerClaims(jwt)) return { fault: `its file is ${CLOSED_COPY}` };
     const isOpen = closedReason(row) === null;
     const isCurrent = token.issuedAt >= row.signedAt && !hasOverflow(jwt);
     // Outdated claims must not get a newer date, unless the token admits nobody.
@@ -268,7 +288,7 @@ export class ServiceAccounts {
   /** Restores an account from a backup, and signs its token again. */
   async restore(account: string, saved: AccountRow, jwt: string): Promise<AccountRow> {
     const ownerClaims = storedClaims(this.#deps.crypto, jwt);
-    if (ownerClaims?.account !== account || saved.account !== account) {
+    if (ownerClaims?.account !== account || saved.account !== account || lacksOwnerClaims(jwt)) {
       throw new Refusal(400, "BAD_TOKEN", "the backup contains no token for this account");
     }
     const next = await this.#mutex.take(account, () => {
@@ -349,6 +369,11 @@ export class ServiceAccounts {
         const ownerClaims = isOwn ? storedClaims(crypto, jwt) : null;
         if (jwt === null || ownerClaims?.account !== account) {
           log("warn", `${account}.jwt is no token of this account by this operator: left alone`);
+          return;
+        }
+        if (isTaggedClosed(jwt)) {
+          const remedy = "The account stays closed until its owner pushes it";
+          log("warn", `${account}.jwt is ${CLOSED_COPY}: left alone. ${remedy}`);
           return;
         }
         const row = { ...EMPTY_ROW, account, plan: this.planOf(null).name, name: ownerClaims.name };
@@ -460,6 +485,9 @@ export class ServiceAccounts {
 }
 
 const DAMAGED: TokenFault = { fault: "its file is damaged" };
+const CLOSED_COPY = "the servers' token of a closed account, which lacks its owner's claims";
+const SIGN_AGAIN =
+  "the account has been closed, and this token cannot open it: sign your own claims with the account's key";
 
 function unreadable(): Refusal {
   const text = "the service cannot read the account's token now: ask its operator";

@@ -1,5 +1,6 @@
 /** Reads the tokens that the service has signed. Their files can be damaged or out of date. */
 import { decodeWhole, isSignedBy, type Crypto } from "../auth/index.ts";
+import { CLOSED_TAG } from "./closed-token.ts";
 import { ownerClaimsOf, type OwnerClaims } from "./posted-token.ts";
 
 /** An account's token, with its dates in Unix seconds (0 if absent). */
@@ -45,6 +46,18 @@ export function peekToken(account: string, jwt: string): StoredToken | null {
 }
 
 export const hasOverflow = (jwt: string): boolean => OVERFLOW.test(payloadOf(jwt));
+
+/** Whether a token has the closed tag and admits nobody. It skips the signature. */
+export function isTaggedClosed(jwt: string): boolean {
+  if (!payloadOf(jwt).includes(CLOSED_TAG)) return false;
+  const { nats } = membersOf(jwt);
+  const { tags, limits } = isObject(nats) ? nats : {};
+  return Array.isArray(tags) && tags.includes(CLOSED_TAG) && isObject(limits) && !limits["conn"];
+}
+
+/** As `isTaggedClosed`, but false for the suspended account of an owner who uses that tag too. */
+export const lacksOwnerClaims = (jwt: string): boolean =>
+  isTaggedClosed(jwt) && !membersOf(jwt)["name"];
 
 /** The owner's claims in a token that the service signed; null if the token is damaged. */
 export function storedClaims(crypto: Crypto, jwt: string): OwnerClaims | null {

@@ -14,7 +14,7 @@ const TENANT = new Signer("account", "tenant");
 /** A token's description and its limit of connections. */
 function summary(jwt: string): string {
   const { nats } = JSON.parse(Buffer.from(jwt.split(".")[1] ?? "", "base64url").toString());
-  return `${nats.description ?? "bare"} ${nats.limits.conn}`;
+  return `${nats.description ?? (nats.signing_keys ? "keys" : "bare")} ${nats.limits.conn}`;
 }
 
 interface Answers {
@@ -27,8 +27,8 @@ interface Answers {
 /** The tenant has pushed "old" and then "held", each with an expiry. */
 async function members(t: TestContext, plan: string, { update, lookup = ["held"] }: Answers) {
   const rig = await HubRig.start(t, "Frond");
-  const push = (description: string) =>
-    rig.push(TENANT, { exp: seconds() + 9999 }, { description });
+  const push = (description: string, more = {}) =>
+    rig.push(TENANT, { exp: seconds() + 9999 }, { description, ...more });
   const tokens = new Map([["operator's", rig.operatorToken(TENANT, seconds() + 9999)]]);
   for (const description of ["old", "held"]) {
     equal((await push(description)).status, 200);
@@ -114,6 +114,23 @@ slowTest(
     deepEqual(new Set(sent.slice(sent.indexOf("bare 0"))), new Set(["bare 0"]));
   },
 );
+
+for (const [what, answers, expected] of [
+  ["all members take", [TAKEN, TAKEN], ["keys 0"]],
+  ["all members refuse", [REFUSED, REFUSED], ["keys 0", "bare 0"]],
+  ["the first member refuses", [REFUSED, TAKEN], ["keys 0", "bare 0"]],
+  ["the last member refuses", [TAKEN, REFUSED], ["keys 0", "bare 0"]],
+] as const) {
+  slowTest(`a suspension reaches every member if ${what} its signing keys`, async (t) => {
+    const update = (sent: string) => (sent === "keys 0" ? answers : [TAKEN, TAKEN]);
+    const { rig, push, sent } = await members(t, "Large", { update });
+    equal((await push("new", { signing_keys: [new Signer("account", "key").id] })).status, 200);
+    equal((await rig.admin(TENANT, "suspend")).status, 200);
+    await rig.eventually("no bare token", async () => sent.length > expected.length);
+    equal((await rig.admin(TENANT, "resume")).status, 200);
+    deepEqual(sent, ["new 100", ...expected, "new 100"]);
+  });
+}
 
 for (const [what, lookup, expected] of [
   ["one member still has it", ["", "held"], ["bare 0"]],

@@ -163,14 +163,22 @@ export class HubRig {
   }
 
   /** A token that the operator has signed without the service. */
-  operatorToken({ id }: Signer, iat: number): string {
+  operatorToken({ id }: Signer, iat: number, claims: JsonObject = {}, name = "own"): string {
     const { seed, key } = readServiceFolder(this.dir, crypto).signer;
-    const nats = { limits: completeLimits({}), type: "account", version: 2 };
-    return encodeJwt(crypto, seed, key, { iat, name: "own", sub: id, nats });
+    const nats = { ...claims, limits: completeLimits({}), type: "account", version: 2 };
+    return encodeJwt(crypto, seed, key, { iat, name, sub: id, nats });
   }
 
-  hubHolds({ id }: Signer): boolean {
-    return existsSync(join(this.#hubDir, `${id}.jwt`));
+  get port(): number {
+    return this.#port;
+  }
+
+  hubFile({ id }: Signer): string {
+    return join(this.#hubDir, `${id}.jwt`);
+  }
+
+  hubHolds(account: Signer): boolean {
+    return existsSync(this.hubFile(account));
   }
 
   tokenFile({ id }: Signer): string {

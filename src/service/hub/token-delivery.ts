@@ -1,19 +1,28 @@
 /**
  * Brings an account's limits into force at the servers, whatever its owner has put into its token.
  *
- * A closed account is always sent as the bare token, which has no claim of its owner. A token counts
- * as delivered if any member takes it. An open account takes these steps:
+ * A closed account is sent with only its signing keys and the restrictions of its logins. If those
+ * cannot be read, or any member refuses them, it is sent as the bare token, which has no claim of its
+ * owner. Any other token counts as delivered if one member takes it. An open account takes these steps:
  *
  * 1. Send the stored token. Servers confirm a token that is outside its dates, but do not apply it.
  *    So a token without dates precedes it if it is not valid now.
  * 2. If all servers refuse it or it cannot be read, ask which tokens they hold. If the newest has
  *    other limits, send its claims with the right ones.
- * 3. If the limits are still too wide, send the bare token.
+ * 3. If the limits are still too wide, close the account.
  *
  * The store keeps the owner's claims throughout. All tokens of one change have the same issue date.
  */
-import { DELETED_JWT, decodeWhole, type Crypto } from "../../auth/index.ts";
+import {
+  accountIssues,
+  decodeAs,
+  decodeWhole,
+  DELETED_JWT,
+  readAccount,
+  type Crypto,
+} from "../../auth/index.ts";
 import { printable } from "../../core/index.ts";
+import { bareClaims, claimsWithKeys, CLOSED_TAG } from "../closed-token.ts";
 import { closedLimits, type Limits, withStorage } from "../plans/plan.ts";
 import {
   hasLimits,
@@ -49,6 +58,8 @@ export interface Delivery {
   readonly signedAt: number;
   /** The keys whose tokens are the service's own. */
   readonly operators: readonly string[];
+  /** The claims of the account's file; null if it is unreadable or the account is deleted. */
+  ownerClaims(): Promise<OwnerClaims | null>;
   sign(claims: OwnerClaims, limits: Limits): string;
 }
 
@@ -59,12 +70,9 @@ export interface DeliveryDeps {
   isCurrent(): boolean;
   /** Gives a valid token to a hub in this process, which does not check it. False without one. */
   handOver(jwt: string): Promise<boolean>;
-  /** Reports one server's refusal of a token that another has taken. */
+  /** Reports a refusal that does not make the delivery fail. */
   refused(reason: string): void;
 }
-
-/** Marks the bare token. It has no revocations, so its claims must never get open limits. */
-const CLOSED_TAG = "closed-by-service";
 
 /** A server's clock may be this many seconds behind the service's. */
 const MAX_SKEW = 24 * 60 * 60;
@@ -109,8 +117,31 @@ export class TokenDelivery {
   }
 
   async #close(what: Delivery): Promise<Verdict> {
-    const verdict = await this.#give(this.#bare(what));
+    const owner = await what.ownerClaims();
+    const claims = owner === null ? null : claimsWithKeys(owner);
+    const jwt = claims === null ? "" : what.sign(claims, closedLimits(what.limits));
+    // A hub in this process reports no refusal, and an imported account's claims were not checked.
+    const verdict = await (isValid(this.#deps.crypto, jwt)
+      ? this.#closeWithKeys(what, jwt)
+      : this.#give(this.#bare(what)));
     return typeof verdict === "string" && verdict.endsWith(DELETED_JWT) ? true : verdict;
+  }
+
+  /** A member that refuses the token is still open, so even a late refusal sends the bare token. */
+  async #closeWithKeys(what: Delivery, jwt: string): Promise<Verdict> {
+    let bare: Promise<Verdict> | undefined;
+    const sendBare = (reason: string): Promise<Verdict> => {
+      if (bare === undefined) this.#deps.refused(`${reason}; closing it without its signing keys`);
+      return (bare ??= this.#give(this.#bare(what)));
+    };
+    const verdict = await this.#give(jwt, (answers) => {
+      const refusal = refusalIn(answers);
+      // If the connection or the hub's thread has ended, the next connect sends the account again.
+      if (refusal !== undefined) sendBare(refusal).catch(() => undefined);
+      // An open account waits for all members, or a late bare token could undo its owner's next push.
+      return refusal !== undefined || (what.token === "closed" && verdictOfAll(answers) === true);
+    });
+    return typeof verdict === "string" ? sendBare(verdict) : (bare ?? verdict);
   }
 
   /** A token that is newer than the deletion is the operator's own, and stays. */
@@ -156,30 +187,29 @@ export class TokenDelivery {
   }
 
   #bare(what: Delivery): string {
-    const [account, nats] = [this.#account, { tags: [CLOSED_TAG] }];
-    const claims = { account, name: "", expires: 0, notBefore: 0, nats, disallowBearer: false };
+    const claims = bareClaims(this.#account);
     if (what.token !== "deleted") return what.sign(claims, closedLimits(what.limits));
     // nats-server, which any cluster may contain, fails `/healthz` for files without JetStream.
     const { go = "", cluster } = this.#deps.hub.connection.info ?? {};
     return what.sign(claims, withStorage(what.limits, go.startsWith("go") || cluster ? 1 : 0));
   }
 
-  async #give(jwt: string): Promise<Verdict> {
+  async #give(jwt: string, isEnough = this.#isTaken): Promise<Verdict> {
     if (await this.#deps.handOver(jwt)) return true;
     // Older servers keep the token that arrives last, and newer ones refuse an outdated one.
     if (!this.#deps.isCurrent()) return false;
     const max = this.#deps.hub.connection.info?.max_payload ?? Infinity;
     if (jwt.length > max) return `its ${jwt.length} bytes exceed their max_payload of ${max}`;
-    const isTaken = (answers: readonly string[]): boolean => {
-      const refusal = answers.map(verdictOf).find((verdict) => typeof verdict === "string");
-      const verdict = verdictOfAll(answers);
-      // Step 2 may need the lookup, whose wait then overlaps with this one.
-      if (verdict !== true) void this.#lookUp();
-      else if (refusal !== undefined) this.#deps.refused(refusal);
-      return verdict === true;
-    };
-    return verdictOfAll(await this.#deps.hub.ask(`${this.#account}.CLAIMS.UPDATE`, jwt, isTaken));
+    return verdictOfAll(await this.#deps.hub.ask(`${this.#account}.CLAIMS.UPDATE`, jwt, isEnough));
   }
+
+  readonly #isTaken = (answers: readonly string[]): boolean => {
+    const [refusal, verdict] = [refusalIn(answers), verdictOfAll(answers)];
+    // Step 2 may need the lookup, whose wait then overlaps with this one.
+    if (verdict !== true) void this.#lookUp();
+    else if (refusal !== undefined) this.#deps.refused(refusal);
+    return verdict === true;
+  };
 
   #lookUp(): Promise<readonly string[]> {
     return (this.#held ??= this.#deps.hub.ask(`${this.#account}.CLAIMS.LOOKUP`, "", () => false));
@@ -190,6 +220,17 @@ export class TokenDelivery {
     return tokens.toSorted((one, other) => other.issuedAt - one.issuedAt)[0];
   }
 }
+
+function isValid(crypto: Crypto, jwt: string): boolean {
+  const decoded = decodeAs(crypto, jwt, readAccount);
+  if (!decoded.ok) return false;
+  return accountIssues(crypto, decoded.claims, crypto.now()).every(
+    ({ level }) => level !== "error",
+  );
+}
+
+const refusalIn = (answers: readonly string[]): string | undefined =>
+  answers.map(verdictOf).find((verdict) => typeof verdict === "string");
 
 /** True if any server has taken the token, or else the first verdict. */
 function verdictOfAll(answers: readonly string[]): Verdict {

@@ -22,6 +22,8 @@ export interface Message {
 
 export class Connection {
   onMessage: (message: Message) => void = () => {};
+  /** The text of each `-ERR`. */
+  readonly errors: string[] = [];
   readonly #socket: Socket;
   readonly #isLeaf: boolean;
   readonly #replies = new Map<string, string | null>();
@@ -122,6 +124,7 @@ export class Connection {
       else this.onMessage({ subject, reply, payload });
     } else if (line === "PING") this.send("PONG\r\n");
     else if (line === "PONG") this.#pongs++;
+    else if (line.startsWith("-ERR")) this.errors.push(line.slice(6, -1));
     else if (line.startsWith("INFO")) this.#info = line.slice(5);
     return true;
   }
