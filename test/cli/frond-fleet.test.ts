@@ -49,21 +49,39 @@ slowTest("a verb of 0.6 without its arguments is a filter", async (t) => {
   for (const verb of verbs) await logIn(hub, { name: `${verb}-north` });
   const desk = new Desk(t);
   const fleet = (words: string) => desk.run(`fleet ${words} -s ${hub.monitoringUrl}`.split(" "));
-  for (const words of [...verbs, "sign north", "revoke north", "key --sort name"]) {
+  for (const words of [...verbs, "sign north", "revoke --sort name", "key --sort name"]) {
     const { code, out, err } = await fleet(`${words} --json`);
     deepEqual([code, err, names(JSON.parse(out))], [0, "", `${words.split(" ")[0]}-north`]);
   }
   for (const words of ["create --hub a", `sign ${process.execPath}`, "result"])
     match((await fleet(words)).err, /required/, words);
-  const none = await fleet("revoke push-north");
-  deepEqual([none.code, none.err], [0, ""]);
-  deepEqual(none, await fleet("ls revoke push-north"));
-  const failed = await desk.run(
-    `fleet revoke acme a --silent 1h -s ${hub.monitoringUrl}`.split(" "),
-  );
-  match(failed.err, /Nothing was revoked: without a fleet's folder/);
+  match((await fleet("revoke --silent 1h")).err, /Nothing was revoked: without a fleet's folder/);
   match((await fleet("sign --help")).out, /--serial/);
 });
+
+slowTest(
+  "revoke with an argument fails without a fleet's folder, and only ls filters by it",
+  async (t) => {
+    const { server: hub } = await startHub(t);
+    await logIn(hub, { name: "revoke-north" });
+    const desk = new Desk(t);
+    const fleet = (words: string) => desk.run(`fleet ${words} -s ${hub.monitoringUrl}`.split(" "));
+    for (const [words, error] of [
+      ["revoke acme pump-1", /acme is not a fleet's folder/],
+      ["revoke north", /north is not a fleet's folder/],
+      ["revoke acme pump-1 --json", /unknown option/],
+      ["--json revoke acme pump-1", /nothing was revoked/],
+    ] as const) {
+      const { code, out, err } = await fleet(words);
+      deepEqual([code === 0, out], [false, ""], words);
+      match(err, error);
+    }
+    for (const words of ["ls revoke north --json", "--json revoke"]) {
+      const { code, out, err } = await fleet(words);
+      deepEqual([code, err, names(JSON.parse(out))], [0, "", "revoke-north"], words);
+    }
+  },
+);
 
 slowTest("the system account combines a cluster's rosters, and alone may forget", async (t) => {
   const accounts = {

@@ -105,7 +105,7 @@ test("below Frond, one command keeps a device out", async (t) => {
       site.refuses(`frond fleet revoke acme a ${name}`, /nothing was revoked.*no device or reader/);
     for (const name of ["office", officeKey])
       site.refuses(`frond fleet revoke acme a ${name}`, /nothing was revoked.*manage this fleet/);
-    equal(site.run("frond --context acme fleet revoke a --json"), "[]\n");
+    site.refuses("frond --context acme fleet revoke a", /a is not a fleet's folder/);
     equal(files(), before);
     ok(!existsSync(join(site.dir, SAVED)));
   });

@@ -1,7 +1,7 @@
 /** `frond fleet WORD` filters the list. A word that later became a verb still does, without the verb's arguments. */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import type { Command } from "commander";
+import { CliError } from "../../errors.ts";
 
 /** Scripts rely on the older verbs to fail without their arguments. */
 const FORMER_FILTERS = new Set([
@@ -33,7 +33,17 @@ export function preferFilter(fleet: Command, list: Command, words: readonly stri
     : `Without its arguments, "${word}" filters the list of devices. ${help}`;
 }
 
+/**
+ * After a flag of the list, a verb is an ordinary word of the filter. Throws if that would let a
+ * revocation exit with 0. `first` is the word after "fleet".
+ */
+export function refuseRevokeAsFilter(first: string, filter: readonly string[]): void {
+  if (!first.startsWith("-") || filter[0] !== "revoke" || filter.length < 2) return;
+  throw new CliError(
+    'nothing was revoked: "revoke" must follow "fleet" directly. To filter the list, use "frond fleet ls"',
+  );
+}
+
 function isArgumentOf(verb: Command, word: string): boolean {
-  if (verb.name() === "revoke") return existsSync(join(word, "fleet.json"));
   return !verb.options.some(({ mandatory }) => mandatory) || existsSync(word);
 }

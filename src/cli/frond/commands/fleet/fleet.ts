@@ -7,7 +7,7 @@ import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
-import { preferFilter } from "./filter-words.ts";
+import { preferFilter, refuseRevokeAsFilter } from "./filter-words.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { ignoreOption } from "./readings/ignore.ts";
 import { addRevokeCommand } from "./revoke-command.ts";
@@ -65,7 +65,10 @@ The exit code is 1 if a listed device is offline, if --silent lists any, or if s
   program.hook("preSubcommand", (_, command) => {
     if (command === fleet) note = preferFilter(fleet, list, program.args.slice(1));
   });
-  list.action((words: string[], flags: ListFlags) => listDevices(list, words, flags, note));
+  list.action((words: string[], flags: ListFlags) => {
+    refuseRevokeAsFilter(program.args[1] ?? "", words);
+    return listDevices(list, words, flags, note);
+  });
   addForget(fleet);
   addStreamCommands(fleet);
   addSigningCommands(fleet);
