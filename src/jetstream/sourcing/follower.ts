@@ -89,6 +89,8 @@ export class Follower {
   #checkedAt: Millis = 0;
   #subscribesEarly = false;
   #isSaveDue = false;
+  /** Whether silent sessions have been logged since anything last arrived. */
+  #hasWarnedOfSilence = false;
 
   /** `isNew`: the origin was just added to the stream. `rank`: its place among those that start. */
   constructor(
@@ -272,6 +274,7 @@ export class Follower {
       isMirror: this.origin.kind === "mirror",
       heard: (pending) => {
         this.heardAt = host.now();
+        this.#hasWarnedOfSilence = false;
         if (pending !== null) this.pending = pending;
         else if (advanceCheckpoint(this.#target.store, this.position)) this.save();
       },
@@ -323,13 +326,30 @@ export class Follower {
         this.#timer.set(heardAt + this.#maxSilence - now);
         return;
       }
-      this.#noteError("the origin stopped sending heartbeats");
+      // After a reconnect the timer fires early, which says nothing about the deliver subject.
+      if (this.#session?.isSilent === true && now - heardAt >= this.#maxSilence)
+        this.#noteSilence();
+      else this.#noteError("the origin stopped sending heartbeats");
     } else if (isUnanswered) {
       this.#failures++;
       this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"`);
     }
     this.#request();
     if (isUnanswered && this.state === "requesting") this.#startProbe();
+  }
+
+  /** A slow link has the same symptom as a blocked subject, so this changes no state. */
+  #noteSilence(): void {
+    const { kind, config } = this.origin;
+    const subject = config.consumer?.deliver_subject ?? this.origin.deliverSubject(">");
+    const text = `the origin has answered, but no message or heartbeat has arrived; the likely cause is that permissions, filters or imports do not let "${subject}" through`;
+    if (!this.#hasWarnedOfSilence)
+      this.#target.host.log(
+        "warn",
+        `JetStream ${kind} "${config.name}" of ${this.#label}: ${text}`,
+      );
+    this.#hasWarnedOfSilence = true;
+    this.#noteError(text);
   }
 
   /**

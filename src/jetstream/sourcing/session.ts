@@ -33,6 +33,8 @@ const MAX_EARLY_BYTES = 16 * 1024 * 1024;
 
 export class SourcingSession {
   readonly subject: Latin1;
+  /** Whether nothing has arrived on the deliver subject, not even a heartbeat. */
+  isSilent = true;
   readonly #target: SourcingTarget;
   readonly #owner: SessionOwner;
   readonly #subscription: Closable;
@@ -69,6 +71,7 @@ export class SourcingSession {
   }
 
   #receive(message: Inbound): void {
+    this.isSilent = false;
     if (this.#early !== null) {
       this.#earlyBytes += message.size + message.replyEnd - message.replyStart;
       if (this.#earlyBytes <= MAX_EARLY_BYTES) this.#early.push(copyOf(message));

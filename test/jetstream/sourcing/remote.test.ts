@@ -148,6 +148,43 @@ test("heartbeats keep a consumer, and ten seconds of silence end it", () => {
   equal(origin.requests.length, 2);
 });
 
+const lastError = ({ h }: Origin): string =>
+  h.js.accounts.get("A")?.streams.get("T")?.sourcing?.status()[0]?.lastError?.text ?? "";
+
+for (const [kind, deliver, subject] of [
+  ["mirror", undefined, "$JS.M.>"],
+  ["sources", undefined, "$JS.S.>"],
+  ["mirror", "dlv", "dlv.M.>"],
+] as const) {
+  test(`if only the origin's answers arrive, the error and one warning name ${subject}`, () => {
+    const origin = new Origin({ external: { api: "$JS.far.API", deliver } }, kind);
+    const warnings = () => origin.h.clock.lines.filter((line) => line.includes(`"${subject}"`));
+    for (let round = 1; round <= 3; round++) {
+      origin.accept();
+      origin.h.advance(9999);
+      equal(origin.requests.length, round);
+      origin.h.advance(1);
+      equal(origin.requests.length, round + 1);
+      ok(lastError(origin).includes(`"${subject}"`));
+    }
+    equal(warnings().length, 1);
+    origin.accept();
+    origin.deliver(1, 1);
+    deepEqual(origin.bodies, ["1"]);
+    origin.h.advance(10_000);
+    match(lastError(origin), /stopped sending heartbeats/);
+    equal(warnings().length, 1);
+  });
+}
+
+test("a link that is replaced just after the origin's answer does not blame the deliver subject", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+  origin.h.advance(1999);
+  match(lastError(origin), /stopped sending heartbeats/);
+});
+
 test("a lost message is noticed from the next one, or from a heartbeat", () => {
   const origin = new Origin();
   origin.accept();
