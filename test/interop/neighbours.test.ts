@@ -249,9 +249,11 @@ for (const [column, [kind, confine]] of HUBS.entries()) {
         }
         return problems();
       };
-      const flood = /^a keeps adding subjects .* mostly on telemetry\.a\.vibration\.\*$/;
-      match(await fill(3000, faulty), flood);
-      match(await fill(120_000, (n) => (n % 61 === 0 ? faulty(n) : healthy(n))), flood);
+      const flood = (count: string): RegExp =>
+        new RegExp(`^a has ${count} subjects with one message each .* telemetry.a.vibration.\\*$`);
+      match(await fill(3000, faulty), flood("3,000"));
+      match(await fill(30_000, faulty), flood("about 30,000"));
+      match(await fill(120_000, (n) => (n % 61 === 0 ? faulty(n) : healthy(n))), flood("1,968"));
       deepEqual(await fill(160_000, healthy), "");
     },
   );

@@ -98,7 +98,7 @@ const LATER_HUB_REMEDIES = {
   stream_offline: OFFLINE_REMEDY,
   hub_consumer_offline: OFFLINE_REMEDY,
   subject_flood:
-    'Give the sensor a fixed topic. Then run "frond spool purge --subject TOPIC" on the device, and "nats stream purge READINGS --subject SUBJECT"',
+    'If a topic contains a counter or a time, give the sensor a fixed topic. If the hub does not need the topics, such as Home Assistant\'s discovery, add them to "deny_exports" in device.conf, and push it. Then run "frond spool purge --subject TOPIC" on the device, and "nats stream purge READINGS --subject SUBJECT"',
   data_flood:
     'Slow that program down, and run "nats stream purge READINGS --subject SUBJECT", or raise the stream\'s limit',
   result_flood: 'Correct the device\'s program, and run "frond fleet prune --results AGE"',
@@ -199,7 +199,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   hub_unclean_stop:
     "A Frond hub may have lost unsynced messages. The warning ends after 7 days or a restart",
   hub_expiry_delayed: "A Frond hub applies `frond.expiry_delay`",
-  subject_flood: "A device keeps adding subjects, which take the hub's memory",
+  subject_flood: "A device has very many subjects, which take the hub's memory",
   data_flood: "A device holds over half of a nearly full stream",
   result_flood: "A device has used up its share of `FLEET_RESULTS`",
   hub_certificate_expiring: "The certificate of a hub member expires within 30 days",

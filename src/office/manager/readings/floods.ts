@@ -146,6 +146,8 @@ async function subjectFloods(
   // A small sample also sees ordinary subjects only once, but the estimate then exceeds their number.
   const isPlausible = once.reduce((all, { sum }) => all + sum, 0) <= 2 * total;
   let floods = isPlausible ? once.filter(({ sum }) => 4 * sum >= total) : [];
+  const isEstimate = [...sample.values()].some(({ count, messages }) => count !== messages);
+  let precision = isEstimate ? "about " : "";
   const longest = [...sample.keys()].reduce((most, { length }) => Math.max(most, length), 0);
   if (
     floods.length === 0 &&
@@ -155,12 +157,14 @@ async function subjectFloods(
     // The list is sorted, so its middle belongs to any device that has over half of it.
     const page = await api.subjects(READINGS_STREAM, Math.max(0, (total - PAGE) >> 1));
     floods = byDevice(page.filter(([, count]) => count === 1));
+    precision = total > PAGE ? "at least " : "";
   }
   return floods
     .filter(({ sum }) => sum >= FLOOD)
     .slice(0, MAX_NAMED)
-    .map(({ name, amounts }) => {
-      const text = `${name} keeps adding subjects to the ${commas(total)} in ${READINGS_STREAM}`;
+    .map(({ name, sum, amounts }) => {
+      const count = precision + commas(Math.min(Math.round(sum), total));
+      const text = `${name} has ${count} subjects with one message each in ${READINGS_STREAM}`;
       return problemOf("subject_flood", text + mostlyOn(busiestSubjects(amounts, NAME_DEPTH)));
     });
 }
