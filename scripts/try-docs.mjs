@@ -45,6 +45,7 @@ const PAGES = {
   "docs/link-reference.md": () => true,
   "docs/auth.md": () => true,
   "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
+  "docs/mqtt-ports.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
 const OTHER_MACHINE = /(--hub|-h) \S+\.example\.com/;
 const TIMEOUT_MS = 180_000;
