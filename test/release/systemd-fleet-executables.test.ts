@@ -2,15 +2,15 @@
  * The README's fleet on machines with the Debian package and a real systemd, in a network of their own.
  * The tests share the machines and run in order. The office is an ordinary user on the hub's machine.
  */
-import { equal, match, notEqual } from "node:assert/strict";
+import { equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { referencePath } from "../support/reference.ts";
+import { until } from "../support/until.ts";
 import { cannotBoot } from "./debian-machine.ts";
 import {
-  addressOf,
   bootMachines,
   clone,
   copy,
@@ -27,10 +27,36 @@ import {
   textOf,
 } from "./debian-fleet.ts";
 
-/** The image has no MQTT client, so this machine's runs in the host's network. */
+/** The exit code of Mosquitto's clients for a refused login. */
+const NOT_AUTHORIZED = 5;
+
+/** The image has no MQTT client or openssl, so this machine's runs with the host's network and names. */
 function sensor(host: string, command: string): number | null {
-  const local = command.replace("pump-1.example.com", addressOf("pump-1"));
-  return spawnSync("ip", ["netns", "exec", namespaceOf(host), "sh", "-c", local]).status;
+  const { root } = machines[HOSTS.indexOf(host)] ?? device;
+  const script = `cat /etc/hosts etc/hosts > hosts; mount --bind hosts /etc/hosts; ${command}`;
+  const args = ["netns", "exec", namespaceOf(host), "unshare", "--mount", "sh", "-ec", script];
+  return spawnSync("ip", args, { cwd: root }).status;
+}
+
+/** Follows "A sensor on the local network", and returns its commands for the plain and the TLS port. */
+async function addSensorPorts(): Promise<string[]> {
+  const guide = textOf("docs/fleets.md");
+  const [ports = "", users = "", place = "", publish = ""] = [
+    /^no_auth_user[^`]*/m,
+    /^authorization \{ users[^`]*/m,
+    /sudo install [^`]*/,
+    /^mosquitto_pub -h 192[^`]*/m,
+  ].map((one) => one.exec(guide)?.[0]);
+  const file = join(hub.root, "home/office/acme/device-ports.conf");
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, ports));
+  appendFileSync(join(hub.root, "home/office/acme/device.conf"), users);
+  equal(sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/mqtt-ports.md"))?.[0] ?? ""), 0);
+  copyFileSync(join(device.root, "sensors.pem"), join(clone.root, "sensors.pem"));
+  await on(device, place);
+  await office("frond fleet issue acme pump-1");
+  copy("acme/devices/pump-1.tar", device);
+  await on(device, "frond fleet install pump-1.tar");
+  return publish.trim().split("\n");
 }
 
 describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200_000 }, () => {
@@ -65,19 +91,29 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     );
   });
 
-  test("a sensor on the local network needs the guide's password", async () => {
-    const guide = textOf("docs/fleets.md");
-    const [line = "", publish = ""] = [/^mqtt \{.*/m, /^mosquitto_pub -h.*/m].map(
-      (one) => one.exec(guide)?.[0],
-    );
-    const file = join(hub.root, "home/office/acme/device-ports.conf");
-    writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, line));
-    await office("frond fleet issue acme pump-1");
-    copy("acme/devices/pump-1.tar", device);
-    await on(device, "frond fleet install pump-1.tar");
-    notEqual(sensor("pump-2", publish.replace("-P ", "-P wrong")), 0);
-    equal(sensor("pump-2", publish.replace("4.2", "7.75")), 0);
-    await officeSees("frond --context acme fleet readings pump-1", /7\.75/);
+  test("the guide's sensors use a plain port and a TLS port, and only they need a password", async () => {
+    const [plain = "", secure = ""] = await addSensorPorts();
+    // The sensors' network gets its address after the server has started.
+    equal(sensor("pump-2", "ip address add 192.168.7.2/24 dev eth0"), 0);
+    equal(sensor("pump-1", "ip address add 192.168.7.1/24 dev eth0"), 0);
+    await until("the plain port", () => sensor("pump-2", plain) === 0);
+    const commands = [
+      ["pump-2", plain],
+      ["pump-2", secure],
+      ["pump-1", "mosquitto_pub -t tank/level -m 4.2"],
+    ] as const;
+    for (const [i, [host, command]] of commands.entries()) {
+      equal(sensor(host, command.replace(/-m \S+/, `-m 7.7${i}5`)), 0, command);
+      await officeSees("frond --context acme fleet readings pump-1", new RegExp(`7\\.7${i}5`));
+    }
+    for (const command of [plain, secure])
+      for (const login of ["", "-u local", "-u meter -P wrong"])
+        equal(sensor("pump-2", command.replace(/-u \S+ -P \S+/, login)), NOT_AUTHORIZED, login);
+    const added = "sed -i 's/{ user: local }/&, { user: probe, password: new }/' acme/device.conf";
+    match(await office(`${added}; frond fleet push acme pump-1`), /1 done/);
+    await on(device, "systemctl reload frond");
+    equal(sensor("pump-2", secure.replace(/-u \S+ -P \S+/, "-u probe -P new")), 0);
+    match(await on(device, "frond doctor -c /etc/frond/server.conf"), /:8883 .*needs a login/);
   });
 
   test("an image installs the archive on its boot partition, and deletes it", async () => {

@@ -16,6 +16,7 @@ import {
   type Way,
   withListeners,
 } from "./admission-site.ts";
+import { at, dial, isAdmitted, PLAIN, SECURE } from "./further-ports.ts";
 import { seedsOf } from "../../support/seeds.ts";
 
 const ANN = { user: "ann", password: "pw" };
@@ -161,27 +162,58 @@ async function admitted(t: TestContext, site: Site, ways: Entrance[]): Promise<E
   return found;
 }
 
+/** The first has no option for strangers. The second has `allow_anonymous`. */
+const [CLOSED_PORT, OPEN_PORT] = [PLAIN, SECURE];
+const OPEN_ENTRY = { listen: at(OPEN_PORT), allowAnonymous: true };
+
+const withEntries = (options: StartOptions, ...listeners: object[]): StartOptions =>
+  options.mqtt === null ? options : { ...options, mqtt: { ...options.mqtt, listeners } };
+
+/** Tries no login, and the name of the `no_auth_user`. */
+async function opensTo(t: TestContext, port: number): Promise<boolean> {
+  for (const login of [{}, { user: "guest", password: "" }])
+    if (await isAdmitted(dial(t, port, false), login)) return true;
+  return false;
+}
+
+/** Null if the configuration is invalid. */
+function startIfValid(t: TestContext, options: StartOptions): Promise<Site | null> {
+  return startSite(t, options).catch((error: unknown) => {
+    if (/^(?:CONFIG|BAD_OPTIONS)$/.test((error as { code: string }).code)) return null;
+    throw error;
+  });
+}
+
 test("the probes get in at every entrance of a server without a login", async (t) => {
-  deepEqual(await admitted(t, await startSite(t, {}), ENTRANCES), ENTRANCES);
+  const site = await startSite(t, withEntries({}, OPEN_ENTRY));
+  deepEqual(await admitted(t, site, ENTRANCES), ENTRANCES);
+  equal(await opensTo(t, OPEN_PORT), true);
 });
 
 test("no generated configuration admits a stranger where it has a login", async (t) => {
-  let checked = 0;
+  let [checked, further] = [0, 0];
   for (const [name, choices] of generate()) {
     const options = merged(choices);
     const ways = closed(choices);
-    if (ways.length === 0) continue;
-    const site = await startSite(t, options).catch((error: unknown) => {
-      if (/^(?:CONFIG|BAD_OPTIONS)$/.test((error as { code: string }).code)) return null;
-      throw error;
-    });
+    // A further port refuses strangers in every configuration that is valid with it.
+    const both = await startIfValid(
+      t,
+      withEntries(options, { listen: at(CLOSED_PORT) }, OPEN_ENTRY),
+    );
+    const site = both ?? (await startIfValid(t, withEntries(options, OPEN_ENTRY)));
     if (site === null) continue;
     if (options.authorization?.authCallout) refuseAll(site.server);
     deepEqual([name, await admitted(t, site, ways)], [name, []]);
+    if (ways.includes("mqtt")) equal(await opensTo(t, OPEN_PORT), false, name);
+    if (both !== null && options.mqtt !== null) {
+      equal(await opensTo(t, CLOSED_PORT), false, name);
+      further++;
+    }
     await site.server.stop();
-    checked++;
+    if (ways.length > 0) checked++;
   }
   ok(checked >= 70, `only ${checked} configurations were valid`);
+  ok(further >= 60, `only ${further} configurations were valid with a further port`);
 });
 
 for (const [name, choice] of Object.entries(LOGINS)) {
@@ -193,11 +225,15 @@ for (const [name, choice] of Object.entries(LOGINS)) {
     : {};
 
   test(`a reload to "${name}" leaves no stranger inside, and admits no new one`, async (t) => {
-    const site = await startSite(t, before);
+    const site = await startSite(t, withEntries(before, OPEN_ENTRY));
     const requests = refuseAll(site.server);
     const peers: Peer[] = [];
     for (const way of ALL_WAYS) peers.push((await site.logIn(way)).peer);
-    await site.server.reload(withListeners(choice.options));
+    const sensor = dial(t, OPEN_PORT, false);
+    await isAdmitted(sensor);
+    await site.server.reload(withListeners(withEntries(choice.options, OPEN_ENTRY)));
+    await until("the sensor's connection to close", () => sensor.isClosed);
+    equal(await opensTo(t, OPEN_PORT), false);
     await until("the strangers' connections to close", () => peers.every((peer) => peer.closed));
     const asked = requests();
     deepEqual(await admitted(t, site, ENTRANCES), []);
