@@ -1,6 +1,6 @@
 /** What the tests of further MQTT ports share: certificates, and clients over TCP and TLS. */
 import { createHash } from "node:crypto";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import type { TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { reservePorts } from "../../support/ports.ts";
@@ -26,8 +26,8 @@ export function dial(
   t: TestContext,
   port: number,
   tls: boolean | Certificate = port === SECURE,
-  host = "127.0.0.1",
-) {
+): Client & { socket: Socket } {
+  const host = "127.0.0.1";
   const own = typeof tls === "object" ? { cert: tls.cert, key: tls.key } : {};
   const socket =
     tls === false
