@@ -18,7 +18,7 @@ import {
   readBlock,
 } from "./rows.ts";
 import { isSwitchedOff, refuse } from "./unsupported.ts";
-import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
+import { type ConfigNode, display, quote } from "../language/value.ts";
 
 /** The IANA names of the secure cipher suites. */
 export const CIPHER_SUITES = [
@@ -162,7 +162,7 @@ const handshakeFirst: Kind<HandshakeFirst> = {
     const { value } = node;
     if (value.kind === "boolean") return { enabled: value.value, fallback: null };
     if (value.kind !== "string") {
-      const got = typeName(node);
+      const got = reading.typeOf(node);
       return reading.error(node, `field ${quote(key)} should be a boolean or a string, got ${got}`);
     }
     const word = value.text.toLowerCase();
@@ -202,7 +202,10 @@ const certificates: Kind<readonly CertificateFiles[]> = {
   paths: { certFile: "input", keyFile: "input" },
   read(node, reading) {
     const unsupported = (at: ConfigNode): undefined =>
-      reading.error(at, `error parsing certificates config: unsupported type ${typeName(at)}`);
+      reading.error(
+        at,
+        `error parsing certificates config: unsupported type ${reading.typeOf(at)}`,
+      );
     if (node.value.kind !== "array") return unsupported(node);
     const pairs: CertificateFiles[] = [];
     for (const item of node.value.items) {

@@ -6,7 +6,7 @@
 import type { Millis } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
 import type { Kind, Reading } from "./rows.ts";
-import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
+import { type ConfigNode, display, quote } from "../language/value.ts";
 
 export const text: Kind<string> = {
   label: "text",
@@ -234,7 +234,7 @@ export function readListen(node: ConfigNode, reading: Reading): HostPort | undef
   const { value } = node;
   if (value.kind === "integer") return { host: "", port: Number(value.value) };
   if (value.kind !== "string") {
-    return reading.error(node, `expected port or host:port, got ${typeName(node)}`);
+    return reading.error(node, `expected port or host:port, got ${reading.typeOf(node)}`);
   }
   const split = splitHostPort(value.text);
   if (split === null) {
