@@ -1,11 +1,15 @@
 /**
  * Compares the syncs, written bytes, link bytes and round trips of the workloads in `test/counts` between
- * two builds. By default these are the previous release and this checkout.
+ * two builds, and then the generated links of `test/counts/links`. By default the builds are the previous
+ * release and this checkout.
  *
  *     node scripts/counts.mjs [--before BUILD] [--after BUILD] [--rounds N] [WORD…]
  *
  * A BUILD is a built folder, or a version or commit, which is built from the git history once.
+ * A WORD chooses the workloads that have it in their name. The word `generated-links` chooses the links,
+ * which follow `FROND_SEED` and `FROND_SCALE`.
  */
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,6 +19,10 @@ import { commitSide } from "../bench/lib/servers.mjs";
 /** @typedef {{ root: string, version: string }} Build */
 /** @type {{ compare: (a: Build, b: Build, rounds: number, words: string[]) => Promise<boolean> }} */
 const { compare } = await import(new URL("../dist/test/counts/compare.js", import.meta.url).href);
+const LINKS = "generated-links";
+/** Earlier releases lack a part of the harness that the links use. */
+const FIRST_WITH_LINKS = "0.10.0";
+const order = new Intl.Collator("en", { numeric: true });
 const checkout = fileURLToPath(new URL("..", import.meta.url));
 /** @type {Record<string, { commit: string }>} */
 const releases = JSON.parse(readFileSync(join(checkout, "test/release/releases.json"), "utf8"));
@@ -37,7 +45,6 @@ function buildOf(name) {
  * @param {string} version @param {boolean} isRelease
  */
 function releaseBefore(version, isRelease) {
-  const order = new Intl.Collator("en", { numeric: true });
   const earlier = Object.keys(releases).filter(
     (name) => order.compare(name, version) < (isRelease ? 0 : 1),
   );
@@ -46,10 +53,25 @@ function releaseBefore(version, isRelease) {
   return release;
 }
 
+/** @param {Build} before @param {Build} after @returns {boolean} whether no link has a fault */
+function compareLinks(before, after) {
+  console.log(`generated links, ${before.version} to ${after.version}`);
+  if ([before, after].some(({ version }) => order.compare(version, FIRST_WITH_LINKS) < 0)) {
+    console.log(`  not run: both builds must be ${FIRST_WITH_LINKS} or later`);
+    return true;
+  }
+  const args = [join(checkout, "dist/test/counts/links/main.js"), before.root, after.root];
+  return spawnSync(process.execPath, args, { stdio: "inherit" }).status === 0;
+}
+
 const rounds = Number(values.rounds ?? 3);
 if (!Number.isInteger(rounds) || rounds < 1) throw new Error("--rounds must be a positive integer");
 const after = buildOf(values.after ?? checkout);
 const before = buildOf(
   values.before ?? releaseBefore(after.version, (values.after ?? "") in releases),
 );
-if (!(await compare(before, after, rounds, positionals))) process.exitCode = 1;
+const isAll = positionals.length === 0;
+const words = positionals.filter((word) => word !== LINKS);
+if ((isAll || words.length > 0) && !(await compare(before, after, rounds, words)))
+  process.exitCode = 1;
+if ((isAll || positionals.includes(LINKS)) && !compareLinks(before, after)) process.exitCode = 1;

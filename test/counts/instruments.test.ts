@@ -8,6 +8,7 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 import { judge } from "./compare.ts";
 import { Line } from "./line.ts";
+import { faultsOf } from "./links/verdict.ts";
 import { ENVIRONMENT, METER } from "./site.ts";
 
 test("the meter counts each kind of write and sync once", () => {
@@ -47,4 +48,14 @@ test("a median that rises by more than half fails, unless it stays within a list
     lines.map((line) => line.split(" ")[0]),
     ["ok", "RISE", "listed", "RISE", "RISE"],
   );
+});
+
+test("a link fails if it is stuck, loses more, doubles its bytes, or is twice as late and 5 s later", () => {
+  const before = { firstSeconds: { a: 2, b: 20 }, stuck: [], lost: 1, bytes: 100, dials: 1 };
+  const faults = (change: object, old = {}) =>
+    faultsOf({ ...before, ...old }, { ...before, ...change }).length;
+  deepEqual(faults({ firstSeconds: { a: 7, b: 40 }, bytes: 200, dials: 3 }), 0);
+  deepEqual(faults({ firstSeconds: { a: 7.1, b: 40.1 }, lost: 2, bytes: 201 }), 4);
+  const stuck = { firstSeconds: { a: null, b: 20 }, stuck: ["a"] };
+  deepEqual([faults(stuck), faults(stuck, stuck), faults({ bytes: 900 }, stuck)], [1, 1, 0]);
 });

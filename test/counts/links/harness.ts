@@ -1,0 +1,23 @@
+/**
+ * Loads `test/lines` of a built checkout. Each build brings its own, because that code uses the
+ * server's internals. All share one virtual clock, so two builds can be the ends of one link.
+ */
+import { register } from "node:module";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type * as clients from "../../lines/client.ts";
+import type * as lines from "../../lines/line.ts";
+import type * as sites from "../../lines/site.ts";
+
+/** The next release loads these members from this one, so they must keep their signatures. */
+export type Harness = Pick<typeof sites, "startSimulated" | "connectOver" | "stopAll"> &
+  Pick<typeof lines, "Line"> &
+  Pick<typeof clients, "Client" | "Tally">;
+
+register("./one-clock.js", import.meta.url);
+
+export async function loadHarness(root: string): Promise<Harness> {
+  const load = (name: string) => import(pathToFileURL(join(root, "dist/test/lines", name)).href);
+  // `site.js` comes first, because it replaces the timers before it loads the server.
+  return { ...(await load("site.js")), ...(await load("line.js")), ...(await load("client.js")) };
+}
