@@ -113,7 +113,10 @@ export class PacedOutput {
 
   /** How many bytes the send window allows now. */
   room(link: Link, now: Millis): number {
-    return this.window.room(now, link.inBytes, this.initialInterest.holdsPongs());
+    const { initialInterest } = this;
+    const room = this.window.room(now, link.inBytes, initialInterest.holdsPongs());
+    const { exemptBytes } = initialInterest;
+    return exemptBytes > 0 ? Math.max(room, exemptBytes) : room;
   }
 
   /** The bytes that the link has received on the wire, including those of an unfinished block. */

@@ -281,7 +281,7 @@ function handOverParts(engine: OutputHost, link: Link, output: PacedOutput, room
     handOverSome(engine, link, output, Math.min(left, window.part));
     ping(engine, link, output, false);
     output.wrote(engine.now);
-    left = window.bytes - window.inFlight;
+    left = Math.max(window.bytes - window.inFlight, output.initialInterest.exemptBytes);
   }
   link.out.settle();
 }
