@@ -1,91 +1,109 @@
 /**
- * Builds the Dockerfile with buildah, for `test/release/image-executables.test.ts`. It needs root and debootstrap, but no
- * container engine or image registry: the base is a stand-in for `node:N-slim`, made once from Debian 12 and npm's Node.
+ * Builds the Dockerfile with the daemon of `docker.mjs`, for `test/release/image-executables.test.ts`. It needs root and
+ * debootstrap, but no image registry: the base is a stand-in for `node:N-slim`, made once from Debian 12 and npm's Node.
  *
  *     node scripts/image.mjs
  *
- * Everything is kept in `build/image`. It also builds nats-server and Frond 0.8.0, which write the volumes of the upgrade cases.
+ * It also builds nats-server and the image of Frond 0.8.0, which write the volumes of the upgrade cases.
+ *
+ * The daemon's network namespace has no route. So this script runs a second time inside it, and the two processes
+ * forward the build's connections to npm's registry and Debian's mirror through Unix sockets.
  */
-import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { pipeline } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { commitSide } from "../bench/lib/servers.mjs";
+import { folder, HOST, withDocker } from "./docker.mjs";
 import { referenceServer } from "./reference.mjs";
 
 const checkout = fileURLToPath(new URL("..", import.meta.url));
-const folder = `${checkout}build/image`;
 const [, base = "", major] =
   /^FROM (node:(\d+)\S*)/m.exec(readFileSync(`${checkout}Dockerfile`, "utf8")) ?? [];
-const storage = `${folder}/storage.conf`;
-const options = { cwd: folder, env: { ...process.env, CONTAINERS_STORAGE_CONF: storage } };
+const MIRROR = "http://deb.debian.org/debian";
+const [registry = "", cafile = ""] = ["registry", "cafile"].map((name) =>
+  execFileSync("npm", ["config", "get", name], { encoding: "utf8" }).trim(),
+);
+/** Inside the namespace, each server that the build needs has a loopback address. */
+const servers = [registry, MIRROR].map((text, index) => {
+  const { hostname: host, port, protocol } = new URL(text);
+  return {
+    host,
+    port: Number(port || (protocol === "https:" ? 443 : 80)),
+    local: `127.0.1.${index + 1}`,
+  };
+});
 
-/** @param {string} program @param {...string} args */
-const run = (program, ...args) => execFileSync(program, args, { ...options, stdio: "inherit" });
-/** buildah and debootstrap leave mounts behind when they are killed. @param {...string} command */
-const runUnshared = (...command) => run("unshare", "--mount", ...command);
-/** @param {...string} command */
-const works = (...command) => spawnSync("unshare", ["--mount", ...command], options).status === 0;
+/** The base also gets the registry and the certificates of this machine's npm. */
+const MAKE_BASE = `
+  if [ ! -e debian ]; then
+    rm -rf debian.part
+    debootstrap --variant=minbase bookworm debian.part ${MIRROR}
+    mv debian.part debian
+  fi
+  rm -rf base.part && cp -a debian base.part && cd base.part
+  rm -f var/cache/apt/archives/*.deb
+  node=$(npm pack --silent node-linux-${process.arch}@${major})
+  npm=$(npm pack --silent npm@11)
+  mkdir -p usr/local/lib/node_modules/npm
+  tar -xzf "$node" -C usr/local --strip-components=1 package/bin/node
+  tar -xzf "$npm" -C usr/local/lib/node_modules/npm --strip-components=1
+  rm "$node" "$npm"
+  ln -s ../lib/node_modules/npm/bin/npm-cli.js usr/local/bin/npm
+  chroot . useradd --uid 1000 --user-group --create-home node
+  printf 'registry=%s\\naudit=false\\n' "$1" >root/.npmrc
+  if [ -n "$2" ]; then cp "$2" root/ca.pem && echo cafile=/root/ca.pem >>root/.npmrc; fi
+  cd .. && mv base.part "base-${major}"`;
 
-/** The driver `vfs` copies every layer whole, so it is only for file systems without overlays. */
-function chooseStorage() {
-  const probe = `mkdir -p probe && cd probe && mkdir -p a b c d &&
-    mount -t overlay -o lowerdir=a,upperdir=b,workdir=c overlay d`;
-  const driver = works("sh", "-c", probe) ? "overlay" : "vfs";
-  rmSync(`${folder}/probe`, { recursive: true, force: true });
-  const settings = { driver, graphroot: `${folder}/${driver}`, runroot: `${folder}/run` };
-  const lines = Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}`);
-  writeFileSync(storage, `[storage]\n${lines.join("\n")}\n`);
+/** @param {string} image */
+const has = (image) => spawnSync("docker", [HOST, "image", "inspect", image]).status === 0;
+
+/** @param {string} script @param {string[]} args @param {string} cwd */
+async function shell(script, args, cwd = checkout) {
+  const words = ["-eo", "pipefail", "-c", script, "-", ...args];
+  const [code] = await once(spawn("bash", words, { cwd, stdio: "inherit" }), "exit");
+  if (code !== 0) throw new Error(`exit code ${code}: ${script}`);
 }
 
-function makeBase() {
-  if (!existsSync(`${folder}/debian`)) {
-    rmSync(`${folder}/debian.part`, { recursive: true, force: true });
-    runUnshared("debootstrap", "--variant=minbase", "bookworm", "debian.part");
-    renameSync(`${folder}/debian.part`, `${folder}/debian`);
-  }
-  const script = `
-    node=$(npm pack --silent node-linux-${process.arch}@${major})
-    npm=$(npm pack --silent npm@11)
-    container=$(buildah from scratch)
-    root=$(buildah mount "$container")
-    cp -a debian/. "$root"
-    rm -f "$root"/var/cache/apt/archives/*.deb
-    mkdir -p "$root/usr/local/lib/node_modules/npm"
-    tar -xzf "$node" -C "$root/usr/local" --strip-components=1 package/bin/node
-    tar -xzf "$npm" -C "$root/usr/local/lib/node_modules/npm" --strip-components=1
-    rm "$node" "$npm"
-    ln -s ../lib/node_modules/npm/bin/npm-cli.js "$root/usr/local/bin/npm"
-    chroot "$root" useradd --uid 1000 --user-group --create-home node
-    buildah config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$container"
-    buildah commit --rm "$container" ${base}`;
-  runUnshared("sh", "-ec", script);
+/** @param {import("node:net").ListenOptions} from @param {import("node:net").NetConnectOpts} to */
+function forward(from, to) {
+  const server = createServer((socket) => pipeline(socket, connect(to), socket, () => {}));
+  return once(server.listen(from), "listening");
 }
 
-/** The mounts that give the build the registry and the certificates of this machine's npm. */
-function npmMounts() {
-  const [registry, cafile = ""] = ["registry", "cafile"].map((name) =>
-    execFileSync("npm", ["config", "get", name], { encoding: "utf8" }).trim(),
-  );
-  const certificates = [cafile, process.env["NODE_EXTRA_CA_CERTS"] ?? ""].find(existsSync);
-  const lines = [`registry=${registry}`, "audit=false", certificates ? "cafile=/run/ca.pem" : ""];
-  writeFileSync(`${folder}/npmrc`, lines.join("\n"));
-  return [
-    `--volume=${folder}/npmrc:/root/.npmrc:ro`,
-    ...(certificates ? [`--volume=${certificates}:/run/ca.pem:ro`] : []),
-  ];
-}
-
-mkdirSync(folder, { recursive: true });
-if (!works("true")) throw new Error("building the image needs root and mount namespaces");
-chooseStorage();
-if (!works("buildah", "inspect", "--type=image", base)) makeBase();
-referenceServer({ install: true });
-if (!existsSync(`${folder}/0.8.0`)) {
+/** @param {string} sockets */
+async function buildInside(sockets) {
+  for (const { local, port } of servers)
+    await forward({ host: local, port }, { path: `${sockets}/${local}` });
+  if (!has(base))
+    await shell(`tar -cC base-${major} . | docker ${HOST} import - ${base}`, [], folder);
+  const hosts = servers.map(({ host, local }) => `--add-host=${host}:${local}`);
+  const build = `docker ${HOST} build --force-rm --network=host ${hosts.join(" ")}`;
+  // A failed build must not leave an older image for the tests.
+  spawnSync("docker", [HOST, "rmi", "--no-prune", "frond"]);
+  await shell(`${build} --tag=frond .`, []);
+  if (has("frond:0.8.0")) return;
   const releases = JSON.parse(readFileSync(`${checkout}test/release/releases.json`, "utf8"));
-  run("ln", "-sfn", commitSide(releases["0.8.0"].commit, process.execPath, []).root, "0.8.0");
+  await shell(`git archive "$1" | ${build} --tag=frond:0.8.0 -`, [releases["0.8.0"].commit]);
 }
-// A failed build must not leave an older image for the tests.
-works("buildah", "rmi", "--force", "frond");
-const flags = ["--isolation=chroot", "--pull-never", "--format=docker", "--tag=frond"];
-runUnshared("buildah", "bud", ...flags, ...npmMounts(), checkout);
-runUnshared("buildah", "rmi", "--prune");
+
+async function buildOutside() {
+  referenceServer({ install: true });
+  if (!existsSync(`${folder}/base-${major}`)) {
+    const certificates = [cafile, process.env["NODE_EXTRA_CA_CERTS"] ?? ""].find(existsSync) ?? "";
+    // debootstrap leaves mounts behind when it is killed.
+    await shell('unshare --mount sh -ec "$@"', [MAKE_BASE, "-", registry, certificates], folder);
+  }
+  const sockets = mkdtempSync(`${tmpdir()}/frond-image-`);
+  process.on("exit", () => rmSync(sockets, { recursive: true }));
+  for (const { host, port, local } of servers)
+    await forward({ path: `${sockets}/${local}` }, { host, port });
+  return withDocker(process.execPath, fileURLToPath(import.meta.url), sockets);
+}
+
+const [sockets] = process.argv.slice(2);
+if (sockets === undefined) process.exit(await buildOutside());
+await buildInside(sockets);
+process.exit(0);

@@ -4,7 +4,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { test, type TestContext } from "node:test";
-import { jetstreamManager } from "@nats-io/jetstream";
+import { jetstreamManager, StorageType } from "@nats-io/jetstream";
 import {
   createAccount,
   createOperator,
@@ -15,17 +15,28 @@ import {
 } from "@nats-io/jwt";
 import { connect } from "@nats-io/transport-node";
 import { startServer } from "../../src/server/index.ts";
+import { FaultProxy } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 import { referencePath } from "../support/reference.ts";
 import { PATIENT, until } from "../support/until.ts";
-import { Container, file, noImage, type Service, volume } from "./container.ts";
+import {
+  becomesHealthy,
+  Container,
+  file,
+  folderOf,
+  noImage,
+  type Service,
+  volume,
+} from "./container.ts";
 
 const options = { skip: noImage };
-const [port = 0, hubPort = 0] = await reservePorts(2);
+const [port = 0, hubPort = 0, closedPort = 0] = await reservePorts(3);
 const servers = `127.0.0.1:${port}`;
 const PORT_FLAGS = ["-a", "127.0.0.1", "-p", String(port)];
 const [NAMED, ALPINE] = [["-c", "/leaf.conf"], "/etc/nats/nats-server.conf"] as const;
+const OWN = "/etc/frond/server.conf";
+const CHECK_OFTEN = "--health-interval=1s";
 const READINGS = ["1", "2", "3"];
 const user = createUser();
 const CREDS = file(
@@ -34,8 +45,8 @@ const CREDS = file(
 
 const config = (...lines: string[]) => file([`listen: "${servers}"`, ...lines].join("\n"));
 const store = (path: string) => `jetstream { store_dir: "${path}" }`;
-const remote = (more = "") =>
-  `leafnodes { remotes [{ url: "nats://127.0.0.1:${hubPort}", spool { subjects: ["readings"] }, ${more} }] }`;
+const remote = (more = "", to = hubPort) =>
+  `leafnodes { remotes [{ url: "nats://127.0.0.1:${to}", spool { subjects: ["readings"] }, ${more} }] }`;
 const start = (t: TestContext, service: Service) =>
   new Container(t, service).logs("Server is ready");
 
@@ -60,9 +71,9 @@ const stores = (sequence: number) => async (): Promise<void> => {
   await client.close();
 };
 
-async function spools(): Promise<void> {
+async function spools(readings = READINGS): Promise<void> {
   const sensor = await connect({ servers, reconnect: false });
-  for (const reading of READINGS) sensor.publish("readings", reading);
+  for (const reading of readings) sensor.publish("readings", reading);
   await sensor.drain();
 }
 
@@ -102,9 +113,9 @@ test(
   "the default container passes the usual health checks, reloads and stops",
   options,
   async (t) => {
-    const container = await start(t, { hasOwnNetwork: true });
+    const container = await start(t, { hasOwnNetwork: true, flags: [CHECK_OFTEN] });
     equal(await container.exec("stat", "-c", "%u", "/proc/1"), "1000\n");
-    await container.checkHealth();
+    await becomesHealthy(container.name);
     await container.exec("wget", "-q", "--spider", "http://localhost:8222/healthz");
     await container.exec("nc", "-z", "localhost", "4222");
     await rejects(container.exec("nc", "-z", "localhost", "4223"), { code: 1 });
@@ -122,8 +133,8 @@ test(
 
 test("a command sh -c writes a file, and its server receives the signals", options, async (t) => {
   const script = `echo 'listen: "${servers}"' >${ALPINE} && nats-server -c ${ALPINE}`;
-  const container = await start(t, { command: ["sh", "-c", script] });
-  await container.checkHealth();
+  const container = await start(t, { command: ["sh", "-c", script], flags: [CHECK_OFTEN] });
+  await becomesHealthy(container.name);
   await container.exec("/nats-server", "--signal", "reload");
   await container.logs("Reloaded server configuration");
   equal(await container.stop(), 0);
@@ -199,7 +210,7 @@ for (const [path, creds] of [
     await during(t, on(old), stores(2), await hubReceives(t));
 
     await during(t, on(fresh), stores(1));
-    ok(existsSync(`${fresh}/${path}/jetstream`));
+    ok(existsSync(`${folderOf(fresh)}/${path}/jetstream`));
     await during(t, { ...on(fresh), isOld: true }, stores(2));
   });
 
@@ -235,11 +246,12 @@ test("a spool that 0.8.0 wrote to a volume at /spool stays there", options, asyn
   const mounts = { [ALPINE]: config(remote()), "/data": volume(), "/spool": volume() };
   await during(t, { user: "0", mounts, isOld: true }, spools);
   await during(t, { user: "0", mounts }, await hubReceives(t));
-  deepEqual(readdirSync(mounts["/data"]), []);
+  // Docker copies the image's empty folder into any empty volume.
+  deepEqual(readdirSync(folderOf(mounts["/data"]), { recursive: true }), ["jetstream"]);
 });
 
 test("a volume of root stops the start, with advice for user 1000", options, async (t) => {
-  const data = volume();
+  const data = `${directory()}/data`;
   mkdirSync(data);
   const ofNatsServer = {
     "/leaf.conf": config(store("store")),
@@ -260,4 +272,83 @@ test("a volume of root stops the start, with advice for user 1000", options, asy
 test("frond service init accepts a new volume", options, async (t) => {
   const container = new Container(t, { command: ["frond", "service", "init", "."] });
   equal(await container.exited, 0, container.log);
+});
+
+test("a container works with a read-only root and without capabilities", options, async (t) => {
+  const service = {
+    mounts: { [OWN]: config(store("/data"), remote()), "/data": volume() },
+    flags: ["--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges", CHECK_OFTEN],
+  };
+  const container = await start(t, service);
+  match(await container.exec("cat", "/proc/1/status"), /^CapBnd:\s+0+$/m);
+  await rejects(container.exec("touch", "/tmp/file"), /Read-only file system/);
+  await becomesHealthy(container.name);
+  await container.exec("nats-server", "--signal", "reload");
+  await container.logs("Reloaded server configuration");
+  await stores(1)();
+  await spools();
+  equal(await container.stop(), 0);
+  await during(t, service, stores(2), await hubReceives(t));
+});
+
+for (const mebibytes of [128, 256])
+  test(`a full memory stream leaves a container of ${mebibytes} MiB alive`, options, async (t) => {
+    const flags = [`--memory=${mebibytes}m`, `--memory-swap=${mebibytes}m`];
+    await during(t, { command: [...PORT_FLAGS, "-js"], flags }, async () => {
+      const client = await connect({ servers, reconnect: false });
+      const manager = await jetstreamManager(client, PATIENT);
+      await manager.streams.add({ name: "CACHE", storage: StorageType.Memory });
+      const payload = new Uint8Array(2 ** 16);
+      let accepted = 0;
+      await rejects(async () => {
+        for (; ; accepted++) await manager.jetstream().publish("CACHE", payload);
+      }, /insufficient resources/);
+      equal((await manager.streams.info("CACHE")).state.messages, accepted);
+      const share = (accepted * payload.length) / (mebibytes * 2 ** 20);
+      ok(share > 1 / 8 && share <= 3 / 4, `the stream holds ${share} of the limit`);
+      await client.close();
+      await stores(1)();
+    });
+  });
+
+test("a stop does not wait for a backlog, and loses none of it", options, async (t) => {
+  const hub = await startServer({ port: -1, leafnodes: { host: "127.0.0.1", port: hubPort } });
+  t.after(() => hub.stop());
+  const line = await FaultProxy.start({ port: hubPort });
+  t.after(() => line.close());
+  const [office, received] = [await hub.connect(), new Set<string>()];
+  office.subscribe("readings", {
+    callback(_, message) {
+      if (received.size === 0) line.stall();
+      received.add(message.string());
+    },
+  });
+  await office.flush();
+  const [data, flags] = [volume(), ["--memory=128m"]];
+  const dials = (to: number) => ({
+    mounts: { [OWN]: config(remote("", to)), "/data": data },
+    flags,
+  });
+  const backlog = Array.from({ length: 100_000 }, (_, n) => String(n).padEnd(120));
+  await during(t, dials(closedPort), () => spools(backlog));
+  await during(t, dials(line.port), async () => {
+    await until("the first reading", () => received.size > 0);
+  });
+  ok(received.size < backlog.length, "the backlog had ended before the stop");
+  await during(t, dials(hubPort), async () => {
+    await spools(["next"]);
+    await until("the next reading", () => received.has("next"));
+  });
+  deepEqual([...received], [...backlog, "next"]);
+});
+
+test("with the host's network, only root can open a port below 1024", options, async (t) => {
+  const command = ["-p", "443"];
+  for (const flags of [[], ["--cap-add=NET_BIND_SERVICE"]]) {
+    const container = new Container(t, { command, flags });
+    equal(await container.exited, 1);
+    match(container.log, /permission denied/);
+  }
+  await during(t, { command, user: "root" });
+  await during(t, { command, hasOwnNetwork: true });
 });
