@@ -50,7 +50,7 @@ const START = `
   docker ${HOST} system prune --force --volumes >/dev/null
   kill $daemon && wait $daemon
   for own in $(cut -d: -f3 /proc/self/cgroup | sort -u); do
-    rmdir /sys/fs/cgroup/*"$own"/frond-docker 2>/dev/null || true
+    rmdir /sys/fs/cgroup/*"$own"/frond-docker/*/ /sys/fs/cgroup/*"$own"/frond-docker 2>/dev/null || true
   done
   exit $code`;
 
