@@ -20,7 +20,8 @@ export const TOPICS = {
       "Bytes for a reading, 500 a second, default `linger`",
       "spool or sourcing, 500 a second, default linger: bytes",
     ),
-    figure("CPU time, 10 a second", "spool or sourcing, 10 a second: CPU"),
+    figure("CPU time, 10 a second, default `linger`", "spool or sourcing, 10 a second: CPU"),
+    figure("CPU time, 10 a second, `linger: 1s`", "spool or sourcing, 10 a second, linger 1s: CPU"),
     figure(
       "Bytes for a reading, 10 a second, default `linger`",
       "spool or sourcing, 10 a second: bytes",
@@ -61,6 +62,19 @@ export const TOPICS = {
     ),
   ],
   syncing: [figure("Written for a reading", "both hubs sync, 20 devices: written for a reading")],
+  "large-fleet": [
+    ...[
+      ["Duration of the return", "all return with 300 readings"],
+      ["The hub's CPU time", "hub's CPU for the return"],
+      ["Its peak memory", "hub's peak memory"],
+      ["Its memory a minute later", "hub's memory a minute later"],
+      ["Refused batches", "refused batches"],
+    ].map(([title = "", line = ""]) => figure(title, `10,000 imitated devices: ${line}`)),
+    figure(
+      "The hub's CPU time for 100 imitations, as a share of that for 100 real devices",
+      "imitated and real devices: hub's CPU for 100 imitations against real ones",
+    ),
+  ],
   "full-hub": [
     ...[
       ["Peak memory while storing 5 million readings", "peak memory"],

@@ -79,9 +79,9 @@ const isPublished = (row, figures = FIGURES) =>
   figures.some(({ line }) => labelsOf(row).includes(line));
 
 /** Round trips and starts would wait for the other side, so only rows with a CPU time share. @param {Row} row */
-function sharesCore({ sharesCore: always, metrics, idles, mostlyWaits }) {
+function sharesCore({ sharesCore: always, metrics, idles, mostlyWaits, ownsCore }) {
   if (always === true || options.against === undefined) return always === true;
-  return !idles && !mostlyWaits && Object.values(metrics).some(isCpuTime);
+  return !idles && !mostlyWaits && !ownsCore && Object.values(metrics).some(isCpuTime);
 }
 
 function checkFigures() {
@@ -151,7 +151,7 @@ async function failure(signal, { timeoutMs = MEASURE_TIMEOUT_MS, idles }) {
  * @returns {Promise<Record<string, number>>}
  */
 async function measure(row, build) {
-  const cores = sharesCore(row) ? CORES : null;
+  const cores = sharesCore(row) || row.ownsCore ? CORES : null;
   const side = { ...build, cores: cores?.servers };
   /** @type {import("./lib/servers.mjs").Server[]} */
   const servers = [];

@@ -10,6 +10,7 @@ import { fullHubRows } from "./full-hub.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { hardeningRows } from "./hardening.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
+import { largeFleetRows } from "./large-fleet.mjs";
 import { latencyRows } from "./latency.mjs";
 import { leafRows } from "./leaf.mjs";
 import { messageRows } from "./messages.mjs";
@@ -35,6 +36,7 @@ export const rows = [
   ...fleetRows,
   ...readingRows,
   ...realFleetRows,
+  ...largeFleetRows,
   ...fleetStreamRows,
   ...fleetHistoryRows,
   ...slowLinkRows,

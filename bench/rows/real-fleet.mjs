@@ -1,14 +1,13 @@
 /** Rows for a hub with running devices, all with the files of `frond fleet create` and `issue`. The sides differ only in the hub. */
-import { execFile } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { createFleet } from "../lib/generated-fleet.mjs";
 import { mountLoopDevice } from "../lib/loop-device.mjs";
-import { freePort, startServer } from "../lib/servers.mjs";
+import { startServer } from "../lib/servers.mjs";
 
-const FROND = fileURLToPath(new URL("../../dist/bin/frond.js", import.meta.url));
+const THIS_BUILD = fileURLToPath(new URL("../..", import.meta.url));
 const [QUICK, FEW, SMALL, STEADY, LARGE] = [4, 20, 100, 200, 1000];
 const DISK_BYTES = 2 ** 32;
 const SYNC_INTERVAL = /\bsync_interval: \w+/;
@@ -23,22 +22,16 @@ const smallLoginMs = new Map();
  */
 async function measure({ side, load, quick }, devices, dir, disk, bothSync = false) {
   const hubDir = join(disk?.folder ?? dir, "hub");
-  const env = { HOME: dir, XDG_CONFIG_HOME: dir, NATS_TIMEOUT: "60s" };
-  const fleet = (/** @type {string[]} */ ...args) =>
-    promisify(execFile)(process.execPath, [FROND, "fleet", ...args], { cwd: dir, env });
-  const [port, leafPort, monitorPort] = [await freePort(), await freePort(), await freePort()];
-  const ports = [`--port=${port}`, `--leaf-port=${leafPort}`, `--monitor-port=${monitorPort}`];
-  await fleet("create", "acme", "--hub=localhost", ...ports);
-  await fleet("install", "acme/hubs/localhost.tar", `--dir=${hubDir}`);
-  let config = readFileSync(join(hubDir, "server.conf"), "utf8").replaceAll("0.0.0.0", "127.0.0.1");
+  const created = await createFleet(THIS_BUILD, dir, hubDir);
+  const { port, leafPort, issue } = created;
+  let { config } = created;
   if (bothSync && side.name === "nats-server") {
     if (!SYNC_INTERVAL.test(config)) throw new Error("the hub's file sets no sync_interval");
     config = config.replace(SYNC_INTERVAL, "sync_interval: always");
   }
   const hub = await startServer(side, config, { port, dir: hubDir });
   try {
-    const names = Array.from({ length: devices }, (_, i) => `pump-${i}`);
-    await fleet("issue", "acme", ...names);
+    const names = await issue(devices);
     const job = { dir, names, leafPort, pid: hub.pid, isQuick: quick, device: disk?.device };
     if (disk === undefined) return await load("real-fleet/phases", job);
     return await load("real-fleet/steady", { ...job, countsOnlyWrites: bothSync });

@@ -164,6 +164,16 @@ async function backlog({ quick, side }, device, readings = 200_000, outageMs = 0
   return { ...cost, sendMs, totalMs: dialMs + sendMs };
 }
 
+/** The costs at 500 readings a second, and then at 10. @param {Context} context @param {Device} device */
+async function liveCosts({ quick }, device) {
+  const [warmUp, seconds] = quick ? [0, 0.2] : [15, 10];
+  await device.publishFor(500, warmUp);
+  const busy = await device.costOf(() => device.publishFor(500, seconds));
+  // V8 compacts its heap once after the start, as soon as the load falls.
+  await device.publishFor(10, warmUp);
+  return { busy, steady: await device.costOf(() => device.publishFor(10, seconds)) };
+}
+
 /** @param {string} label @returns {import("./row.mjs").Metric} */
 const sendTime = (label, target = {}) => ({
   label: `${label}: time to send`,
@@ -285,12 +295,7 @@ export const sourcingRows = [
     sidesTogether: true,
     run: (context) =>
       withDevice(context, async (device) => {
-        const [warmUp, seconds] = context.quick ? [0, 0.2] : [15, 10];
-        await device.publishFor(500, warmUp);
-        const busy = await device.costOf(() => device.publishFor(500, seconds));
-        // V8 compacts its heap once after the start, as soon as the load falls.
-        await device.publishFor(10, warmUp);
-        const steady = await device.costOf(() => device.publishFor(10, seconds));
+        const { busy, steady } = await liveCosts(context, device);
         return { ...busy, steadyMicros: steady.cpuMicros, steadyBytes: steady.bytes };
       }),
   },
@@ -333,19 +338,9 @@ export const sourcingRows = [
   limitedBacklogRow(`${NAME}, 50,000 at 2 Mbit/s after 20 s`, 20_000),
   {
     name: LINGERING,
-    metrics: { bytes: bytesOf(LINGERING, { atLeast: 2 }) },
-    idles: true,
-    // The timeout includes the wait for the busy parts of other rows.
-    timeoutMs: 900_000,
+    metrics: { cpuMicros: cpuTime(LINGERING), bytes: bytesOf(LINGERING, { atLeast: 2 }) },
+    sidesTogether: true,
     run: (context) =>
-      withDevice(
-        context,
-        (device) =>
-          context.whileIdle(() =>
-            device.costOf(() => device.publishFor(10, context.quick ? 0.2 : 20)),
-          ),
-        "",
-        LINGER,
-      ),
+      withDevice(context, async (device) => (await liveCosts(context, device)).steady, "", LINGER),
   },
 ];

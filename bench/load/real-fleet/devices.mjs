@@ -8,7 +8,7 @@ import { FaultProxy } from "../../../dist/src/testing/index.js";
 
 /**
  * @typedef {Awaited<ReturnType<typeof startServer>>} Device
- * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number }} Share
+ * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number, isAway?: boolean }} Share
  * @typedef {typeof STEPS} Steps
  */
 
@@ -39,8 +39,9 @@ async function startDevice({ dir, leafPort }, name) {
 const linked = (device) => device.ready({ links: true, timeout: 300_000 });
 /** @param {Device} device @param {"enable" | "disable"} action */
 const setLink = ({ remotes }, action) => remotes[action](Number(remotes.list()[0]?.id));
-/** @param {Device} device */
-const publish = (device) => device.publish("tank.level", (100 * Math.random()).toFixed(2));
+/** @param {Device} device @param {string | number} [name] */
+const publish = (device, name = "level") =>
+  device.publish(`tank.${name}`, (100 * Math.random()).toFixed(2));
 
 /** @param {Device} device */
 function reconnect(device) {
@@ -59,7 +60,7 @@ async function inTurn(ms, act, chosen = devices) {
 async function keepReading(device, ms) {
   await sleep(ms * Math.random());
   while (steady.isOn) {
-    device.publish(`tank.${steady.readings++ % 20}`, (100 * Math.random()).toFixed(2));
+    publish(device, steady.readings++ % 20);
     await sleep(ms * (0.9 + 0.2 * Math.random()));
   }
 }
@@ -72,7 +73,9 @@ const STEPS = {
       delay: share.roundTrip / 2,
       passGossip: true,
     });
+    proxy.refuse(share.isAway === true);
     for (const name of share.names) devices.push(await startDevice(share, name));
+    if (share.isAway) return;
     await Promise.all(devices.map(linked));
     if (proxy.open < devices.length) throw new Error("some devices have bypassed the proxy");
   },
@@ -100,8 +103,18 @@ const STEPS = {
       await device.flush();
     }
   },
-  comeBack: () =>
-    inTurn(0, (device) => {
+  /** Like `leave`, for devices that have started away. @param {{ backlog: number, subjects: number }} shape */
+  async store({ backlog, subjects }) {
+    for (const device of devices) {
+      setLink(device, "disable");
+      for (let i = 0; i < backlog; i++) publish(device, i % subjects);
+      await device.flush();
+    }
+    proxy.refuse(false);
+  },
+  /** @param {number} ms */
+  comeBack: (ms) =>
+    inTurn(ms, (device) => {
       setLink(device, "enable");
       return linked(device);
     }),

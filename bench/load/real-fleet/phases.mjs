@@ -19,7 +19,8 @@ const FULL = {
   roundTrip: 120,
   backlog: 300,
   second: 1000,
-  readings: 5,
+  warmUpReadings: 5,
+  readings: 60,
   reconnects: 2,
 };
 const QUICK = {
@@ -28,6 +29,7 @@ const QUICK = {
   roundTrip: 0,
   backlog: 3,
   second: 10,
+  warmUpReadings: 1,
   readings: 1,
   reconnects: 1,
 };
@@ -61,13 +63,12 @@ export function startDevices(job, { processes, movers, roundTrip }) {
 }
 
 /** @param {Job} job @param {string} stream */
-export async function streamState({ dir }, stream) {
+export async function streamState({ dir }, stream, filter = ">") {
   const { url, creds, ca } = JSON.parse(readFileSync(join(dir, "nats/context/acme.json"), "utf8"));
   const authenticator = credsAuthenticator(readFileSync(creds));
   const office = await connect({ servers: url, authenticator, tls: { caFile: ca } });
-  const info = await office.request(`$JS.API.STREAM.INFO.${stream}`, '{"subjects_filter":">"}', {
-    timeout: 60_000,
-  });
+  const body = JSON.stringify({ subjects_filter: filter });
+  const info = await office.request(`$JS.API.STREAM.INFO.${stream}`, body, { timeout: 60_000 });
   await office.close();
   return JSON.parse(info.string()).state;
 }
@@ -93,8 +94,8 @@ export async function run(job) {
     await work();
     return { ms: performance.now() - began, cpuMs: 1000 * (exactCpuSeconds(job.pid) - cpu) };
   };
-  const read = async () => {
-    for (let i = 0; i < readings; i++) await step(all, "read", second);
+  const read = async (/** @type {number} */ count) => {
+    for (let i = 0; i < count; i++) await step(all, "read", second);
     await step(all, "drain");
   };
   const reconnect = async (/** @type {Child[]} */ children) => {
@@ -105,10 +106,10 @@ export async function run(job) {
     await sleep(2 * second);
   };
   // Readings and reconnects each run twice, and the first time is the warm-up.
-  await read();
+  await read(shape.warmUpReadings);
   await step(all, "leave", shape.backlog);
   await sleep(second);
-  const back = await timed(() => step(all, "comeBack").then(() => step(all, "drain")));
+  const back = await timed(() => step(all, "comeBack", 0).then(() => step(all, "drain")));
   // Other devices do the warm-up, because a device that reconnects too often omits its status.
   await reconnect(others);
   const statusCount = async () => Number((await streamState(job, "FLEET_STATUS")).last_seq);
@@ -118,9 +119,9 @@ export async function run(job) {
   const statuses = (await statusCount()) - before.statuses;
   if (!job.isQuick && statuses < movers * reconnects)
     throw new Error(`${movers * reconnects} reconnects stored only ${statuses} statuses`);
-  const live = await timed(read);
+  const live = await timed(() => read(readings));
   const peakMegabytes = memory(job.pid).peakBytes / 1e6;
-  await checkReadings(job, shape.backlog + 2 * readings);
+  await checkReadings(job, shape.backlog + shape.warmUpReadings + readings);
   for (const child of all) child.removeAllListeners("exit").kill("SIGKILL");
   await Promise.all(all.map((child) => once(child, "exit")));
   return {

@@ -1,0 +1,105 @@
+/** Brings imitated or real devices back to a hub that has just started, and measures the hub. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { exactCpuSeconds, memory } from "../../lib/processes.mjs";
+import { startDevices, step, streamState } from "./phases.mjs";
+
+/**
+ * @typedef {import("./phases.mjs").Job & { monitorPort: number, imitation: string, isReal?: boolean, settles?: boolean }} Job
+ * @typedef {{ comeBack: () => Promise<Record<string, number>>, stop: () => Promise<unknown> }} Devices
+ */
+
+/** Times are in ms. After a long outage, a device's pauses between dials last up to `spread`. */
+const FULL = { roundTrip: 120, backlog: 300, spread: 8000, settle: 60_000 };
+const QUICK = { roundTrip: 0, backlog: 100, spread: 0, settle: 0 };
+/** The imitation has the same number. */
+const SUBJECTS = 20;
+/** A device has up to three connections, and a process may have few files. */
+const DEVICES_A_PROCESS = 5000;
+const POLL_MS = 250;
+
+/** @param {Job} job @param {typeof FULL} shape @returns {Promise<Devices>} */
+async function imitatedDevices(
+  { imitation, dir, names, leafPort },
+  { roundTrip, backlog, spread },
+) {
+  const children = Array.from({ length: Math.ceil(names.length / DEVICES_A_PROCESS) }, (_, i) => {
+    const [from, to] = [i * DEVICES_A_PROCESS, Math.min(names.length, (i + 1) * DEVICES_A_PROCESS)];
+    const share = { dir, port: leafPort, from, to, rtt: roundTrip, backlog, spread };
+    const child = spawn(imitation, [JSON.stringify(share)], { stdio: ["pipe", "pipe", "inherit"] });
+    return { child, lines: createInterface({ input: child.stdout })[Symbol.asyncIterator]() };
+  });
+  /** Returns the sums of the counters. @param {"count" | "return"} order */
+  const tell = async (order) => {
+    /** @type {Record<string, number>} */
+    const sums = { refused: 0, repeated: 0 };
+    for (const { child } of children) child.stdin.write(`${order}\n`);
+    for (const { lines } of children) {
+      const { done, value } = await lines.next();
+      if (done) throw new Error("a process of imitations has ended");
+      for (const [name, count] of Object.entries(JSON.parse(value)))
+        sums[name] = (sums[name] ?? 0) + Number(count);
+    }
+    return sums;
+  };
+  await tell("count");
+  return {
+    async comeBack() {
+      let counts = await tell("return");
+      while (counts["waiting"] !== 0) counts = await sleep(POLL_MS).then(() => tell("count"));
+      return counts;
+    },
+    stop() {
+      for (const { child } of children) child.stdin.end();
+      return Promise.all(children.map(({ child }) => once(child, "exit")));
+    },
+  };
+}
+
+/** @param {Job} job @param {typeof FULL} shape @returns {Promise<Devices>} */
+async function realDevices(job, { roundTrip, backlog, spread }) {
+  const away = { ...job, isAway: true };
+  const children = await startDevices(away, { processes: 0, movers: job.names.length, roundTrip });
+  await step(children, "store", { backlog, subjects: SUBJECTS });
+  return {
+    async comeBack() {
+      await step(children, "comeBack", spread);
+      await step(children, "drain");
+      return {};
+    },
+    stop() {
+      for (const child of children) child.removeAllListeners("exit").kill("SIGKILL");
+      return Promise.all(children.map((child) => once(child, "exit")));
+    },
+  };
+}
+
+/** Fails unless each subject of each device has exactly its readings. @param {Job} job @param {number} each */
+async function checkReadings(job, each) {
+  for (let i = 0; i < SUBJECTS; i++) {
+    const { subjects = {} } = await streamState(job, "READINGS", `telemetry.*.tank.${i}`);
+    for (const name of job.names) {
+      const count = subjects[`telemetry.${name}.tank.${i}`] ?? 0;
+      if (count !== each)
+        throw new Error(`the hub has ${count} of ${each} readings of ${name} on tank.${i}`);
+    }
+  }
+}
+
+/** @param {Job} job */
+export async function run(job) {
+  const shape = job.isQuick ? QUICK : FULL;
+  const devices = await (job.isReal ? realDevices : imitatedDevices)(job, shape);
+  while (!(await fetch(`http://127.0.0.1:${job.monitorPort}/healthz`)).ok) await sleep(POLL_MS);
+  const [began, cpu] = [performance.now(), exactCpuSeconds(job.pid)];
+  const counts = await devices.comeBack();
+  const [returnMs, cpuMs] = [performance.now() - began, 1000 * (exactCpuSeconds(job.pid) - cpu)];
+  if (job.settles) await sleep(shape.settle);
+  const { peakBytes, residentBytes } = memory(job.pid);
+  await checkReadings(job, shape.backlog / SUBJECTS);
+  await devices.stop();
+  const megabytes = { peakMegabytes: peakBytes / 1e6, laterMegabytes: residentBytes / 1e6 };
+  return { ...counts, returnMs, cpuMs, ...megabytes };
+}
