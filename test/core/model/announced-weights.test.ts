@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   type AnnouncedWeights,
+  maskOf,
+  slotsOf,
   weightOf,
+  withoutAll,
   withWeight,
 } from "../../../src/core/model/interest/announced-weights.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
@@ -28,4 +31,12 @@ test("a thousand links with the same announced weight use one bit each", () => {
   for (const weight of [1, 2])
     for (let slot = 0; slot < 1000; slot++) list = withWeight(list, slot, weight);
   assert.deepEqual([list?.bits.length, list?.next], [34, null]);
+});
+
+test("a key that one link of a large fleet knows takes one word", () => {
+  const list = withWeight(null, 9000, 1);
+  assert.deepEqual([list?.bits.length, slotsOf(list)], [1, [9000]]);
+  assert.deepEqual(slotsOf(withoutAll(list, maskOf([0, 8999]))), [9000]);
+  assert.equal(withoutAll(list, maskOf([0, 9000])), null);
+  assert.deepEqual(slotsOf(withWeight(withWeight(null, 9000, 1), 40, 1)), [40, 9000]);
 });

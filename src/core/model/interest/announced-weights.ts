@@ -11,7 +11,9 @@ export interface AnnouncedWeights {
   readonly weight: number;
   /** How many bits are set. */
   links: number;
-  readonly bits: number[];
+  /** The words before this one are empty and not stored. Many keys are announced to one link only. */
+  firstWord: number;
+  bits: number[];
   next: AnnouncedWeights | null;
 }
 
@@ -27,7 +29,7 @@ export function slotsOf(list: AnnouncedWeights | null): number[] {
   for (let node = list; node !== null; node = node.next)
     for (let word = 0; word < node.bits.length; word++)
       for (let rest = node.bits[word] as number; rest !== 0; rest &= rest - 1)
-        slots.push(word * BITS + 31 - Math.clz32(rest & -rest));
+        slots.push((node.firstWord + word) * BITS + 31 - Math.clz32(rest & -rest));
   return slots;
 }
 
@@ -48,14 +50,15 @@ export function withWeight(
     else before.next = node.next;
   }
   if (weight === 0) return first;
-  if (same === null) first = same = { weight, links: 0, bits: [0], next: first };
+  if (same === null)
+    first = same = { weight, links: 0, firstWord: Math.floor(slot / BITS), bits: [0], next: first };
   flip(same, slot, 1);
   return first;
 }
 
 /** Builds the bitset of these slots for `withoutAll`. */
 export function maskOf(slots: readonly number[]): readonly number[] {
-  const all: AnnouncedWeights = { weight: 0, links: 0, bits: [], next: null };
+  const all: AnnouncedWeights = { weight: 0, links: 0, firstWord: 0, bits: [], next: null };
   for (const slot of slots) flip(all, slot, 1);
   return all.bits;
 }
@@ -68,9 +71,9 @@ export function withoutAll(
   let first = list;
   let before: AnnouncedWeights | null = null;
   for (let node = list; node !== null; node = node.next) {
-    const { bits } = node;
-    for (let word = Math.min(bits.length, mask.length) - 1; word >= 0; word--) {
-      let gone = (bits[word] as number) & (mask[word] as number);
+    const { bits, firstWord } = node;
+    for (let word = Math.min(bits.length, mask.length - firstWord) - 1; word >= 0; word--) {
+      let gone = (bits[word] as number) & (mask[firstWord + word] as number);
       bits[word] = (bits[word] as number) ^ gone;
       for (; gone !== 0; gone &= gone - 1) node.links--;
     }
@@ -81,13 +84,18 @@ export function withoutAll(
   return first;
 }
 
-function has({ bits }: AnnouncedWeights, slot: number): boolean {
-  return (((bits[Math.floor(slot / BITS)] ?? 0) >> (slot % BITS)) & 1) === 1;
+function has({ bits, firstWord }: AnnouncedWeights, slot: number): boolean {
+  const word = Math.floor(slot / BITS) - firstWord;
+  return word >= 0 && (((bits[word] ?? 0) >> (slot % BITS)) & 1) === 1;
 }
 
 function flip(node: AnnouncedWeights, slot: number, links: 1 | -1): void {
+  if (slot < node.firstWord * BITS) {
+    node.bits = Array.from({ length: node.firstWord }, () => 0).concat(node.bits);
+    node.firstWord = 0;
+  }
   const { bits } = node;
-  const word = Math.floor(slot / BITS);
+  const word = Math.floor(slot / BITS) - node.firstWord;
   while (bits.length <= word) bits.push(0);
   bits[word] = (bits[word] as number) ^ (1 << (slot % BITS));
   node.links += links;
