@@ -1422,7 +1422,7 @@ interface JetstreamLimitsInput {
      * `1000`.
      */
     readonly defaultMaxConsumers?: number | undefined;
-    /** Limits of atomic batches. */
+    /** Limits of atomic and fast batches. */
     readonly batch?: JetstreamLimitsBatchInput | undefined;
 }
 interface JetstreamStreamsInput {
@@ -1611,9 +1611,11 @@ interface LeafnodesFleetInput {
     readonly configKeys?: string | readonly string[] | undefined;
 }
 interface JetstreamLimitsBatchInput {
-    /** Open atomic batches per stream; 0 means 50. Default: `0`. */
+    /** Open batches of each kind per stream; 0 means 50 atomic and 50,000 fast ones. Default: `0`. */
     readonly maxInflightPerStream?: number | undefined;
-    /** Open atomic batches per server; 0 means 1000. Default: `0`. */
+    /**
+     * Open batches of each kind per server; 0 means 1000 atomic and 50,000 fast ones. Default: `0`.
+     */
     readonly maxInflightTotal?: number | undefined;
     /** Messages per atomic batch; 0 means 1000. Default: `0`. */
     readonly maxMsgs?: number | undefined;
