@@ -1,6 +1,8 @@
 /** Many open fast batches on one stream: their acknowledgements, their limits and the stream's buffer. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { DEFAULT_OPTIONS } from "../../../src/jetstream/index.ts";
 import { Harness, type HarnessOptions } from "../harness.ts";
 
@@ -106,4 +108,21 @@ test("the batches of one link share 500 messages, so its queue stays short", () 
   deepEqual(intervals(), [1, 2, 4, 8, 10, 10]);
   for (let id = 1; id < 50; id++) send(id, 500, 2, 2);
   deepEqual(intervals(), [500]);
+});
+
+test("an open batch does not keep its reply subject in memory", () => {
+  const { h } = hub();
+  setFlagsFromString("--expose-gc");
+  const held = (): number => {
+    runInNewContext("gc()");
+    return process.memoryUsage().heapUsed;
+  };
+  const [count, prefix, before] = [40, "p".repeat(100_000), held()];
+  for (let id = 0; id < count; id++) {
+    h.send("s.a", "1", "", `${prefix}.${String(id).padStart(22, "0")}.10.fail.1.0.$FI`);
+    h.advance();
+  }
+  const bytes = (held() - before) / count;
+  ok(bytes < prefix.length / 2, `${bytes} bytes for each batch`);
+  equal(h.js.accounts.get("A")?.openBatches.fast, count);
 });
