@@ -61,6 +61,8 @@ export function planDeclared(
     const { name } = declaration.config;
     try {
       const change = changeFor(account, declaration);
+      if (change !== null && change.old === undefined)
+        checkOrigin(account, declarations, change.config);
       if (change !== null) plan.changes.set(name, change);
     } catch (error) {
       plan.errors.set(name, messageOf(error));
@@ -119,6 +121,19 @@ function changeFor(account: JetStreamAccount, { config, settings }: Declaration)
   if (next.max_age > 0) next.duplicate_window = Math.min(next.duplicate_window, next.max_age);
   const differences = changed.map(textOf);
   return { config: checked(next), old, differences, mayLose: lowered.length > 0 };
+}
+
+/** A mirror consumes a work queue. The retention of another server's stream is unknown here. */
+function checkOrigin(
+  { options, streams }: JetStreamAccount,
+  declarations: readonly Declaration[],
+  { mirror }: StreamConfig,
+): void {
+  if (mirror?.external?.api !== `$JS.${options.domain}.API`) return;
+  const origin =
+    streams.get(mirror.name) ?? declarations.find(({ config }) => config.name === mirror.name);
+  if (origin?.config.retention === "workqueue")
+    throw new Error(`it would remove the messages of the work queue ${mirror.name} on this server`);
 }
 
 function checkFixedSettings(old: StreamConfig, given: StreamConfig): void {

@@ -273,6 +273,23 @@ test("a mirror is created without a link, and fills when the link is up", async 
   await atLeaf.holds("COPY", 2);
 });
 
+test("a mirror does not drain a work queue of the same server", async (t) => {
+  const file = (...entries: string[]) => `domain: site, ${streams(...entries)}`;
+  const jobs = "{ name: JOBS, subjects: [jobs], retention: workqueue }";
+  const mirror = (name: string, origin: string, domain: string) =>
+    `{ name: ${name}, mirror { name: ${origin}, domain: ${domain} }, max_msgs: 1 }`;
+  const copy = mirror("COPY", "JOBS", "site");
+  const refused = { COPY: "it would remove the messages of the work queue JOBS on this server" };
+  const site = await DeclaredSite.start(t, file(copy, jobs));
+  deepEqual(await site.errors(), refused);
+  await site.client.fill("jobs", 1, 3);
+  const others = [log(), mirror("NEAR", "LOG", "site"), mirror("FAR", "JOBS", "hub")];
+  deepEqual(await site.edit(file(copy, ...others)), refused);
+  await site.client.put("log.a", "1");
+  await site.client.holds("NEAR", 1);
+  equal(await site.messages("JOBS"), 3);
+});
+
 test("in operator mode, the entries apply whenever the account's JWT is loaded", async (t) => {
   const operator = new Operator();
   const [account, unknown] = [operator.account(), new Key("account")];
