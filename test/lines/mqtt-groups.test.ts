@@ -159,6 +159,17 @@ test("a stalled member gets jobs only up to its Receive Maximum", async (t) => {
   deepEqual([stuck.got.length, gotBy([stuck, working])], [2, jobs]);
 });
 
+test("a stalled member whose jobs fill its memory delays no other job", async (t) => {
+  const site = await MqttSite.start(t, [], "", "max_payload: 64KB, max_pending: 64KB");
+  const stuck = await site.worker("hub", GROUP, NEVER, { v5: true });
+  const first = await site.publish(1, 40_000);
+  const working = await site.worker("hub", GROUP, 10);
+  await run(20 * SECOND);
+  const later = await site.publish(40);
+  await run(SECOND);
+  deepEqual([stuck.got, sorted(working.got)], [first, later]);
+});
+
 for (const [place, block] of [
   ["hub", ""],
   ["a", ""],

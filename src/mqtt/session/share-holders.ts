@@ -12,7 +12,7 @@
  *
  * A stalled member may have hung, or may only have skipped a job and got none since. It therefore keeps its
  * turn until it is full: its client has received `STALLED_WINDOW` jobs since its last acknowledgement, or its
- * window has no room.
+ * window or its memory has no room.
  */
 import type { Millis, Procedure, Timer } from "../../core/index.ts";
 import { type Answer, wholeConfigOf } from "../store/answers.ts";

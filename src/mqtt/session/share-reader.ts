@@ -150,7 +150,9 @@ export class ShareReader implements GroupReader, Holder {
 
   get isFull(): boolean {
     if (!this.isStalled) return false;
-    return this.#unanswered >= STALLED_WINDOW || !this.#member.deliveries.outgoing.hasRoom;
+    const { deliveries, memory } = this.#member;
+    const hasRoom = deliveries.outgoing.hasRoom && memory.exceeded === null;
+    return this.#unanswered >= STALLED_WINDOW || !hasRoom;
   }
 
   get hasJobs(): boolean {
