@@ -81,6 +81,10 @@ test("an operator's sentinel does not stand in for a password, and a JWT is one"
   equal(await isAdmitted(dial(t, FIRST)), true);
   equal(await isAdmitted(dial(t, SECURE, PROBE)), false);
   equal(await isAdmitted(dial(t, SECURE, PROBE), { user: "any", password: jwt }), true);
+  for (const password of ["guess", "eyJ.guess"]) {
+    equal(await isAdmitted(dial(t, FIRST), { user: "any", password }), true);
+    equal(await isAdmitted(dial(t, SECURE, PROBE), { user: "any", password }), false);
+  }
 });
 
 test("verify_and_map admits the certificate's user, whose name alone opens no port", async (t) => {
