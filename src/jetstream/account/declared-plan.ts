@@ -71,18 +71,28 @@ export function planDeclared(
   for (let isRefused = true; isRefused;) {
     isRefused =
       refuseEach(plan, (change) => checkSubjects(account, plan, change)) ||
+      // Such a refusal also ends the change that wanted those subjects, whose room is then free.
+      refuseEach(plan, roomCheck(account, plan), givesUpSubjects) ||
       refuseEach(plan, roomCheck(account, plan));
   }
   return plan;
 }
 
-/** Turns each change for which `check` throws into an error. False if there was none. */
-function refuseEach({ changes, errors }: DeclaredPlan, check: (change: Change) => void): boolean {
+const givesUpSubjects = ({ config, old }: Change): boolean =>
+  old?.subjects.some((subject) => !config.subjects.includes(subject)) === true;
+
+/** Turns each selected change for which `check` throws into an error. False if there was none. */
+function refuseEach(
+  { changes, errors }: DeclaredPlan,
+  check: (change: Change) => void,
+  isSelected: (change: Change) => boolean = () => true,
+): boolean {
   const before = changes.size;
   for (const [name, change] of changes) {
     try {
       check(change);
     } catch (error) {
+      if (!isSelected(change)) continue;
       changes.delete(name);
       errors.set(name, messageOf(error));
     }

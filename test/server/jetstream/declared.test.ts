@@ -188,6 +188,9 @@ test("streams trade subjects and room in one edit, in any order", async (t) => {
   );
   deepEqual(Object.keys(errors), ["B", "C"]);
   equal((await site.client.put("a", "1"))["stream"], "B");
+  // C does not get the subject, so its room goes to D.
+  const entries = [entry("C", "a", 100), entry("D", "d", 100), entry("B", "c", 401)];
+  deepEqual(Object.keys(await site.edit(file(...entries))), ["B", "C"]);
 });
 
 test("nothing is created over an offline stream", async (t) => {
