@@ -9,7 +9,7 @@ import { ROOT } from "./releases.ts";
 
 export const HOSTS = ["hub", "pump-1", "pump-2"];
 export const namespaceOf = (host: string): string => `frond-${process.pid}-${host}`;
-export const addressOf = (host: string): string => `192.0.2.${HOSTS.indexOf(host) + 1}`;
+const addressOf = (host: string): string => `192.0.2.${HOSTS.indexOf(host) + 1}`;
 export const machines = HOSTS.map((host) => new DebianMachine(namespaceOf(host)));
 export const [hub, device, clone] = machines as [DebianMachine, DebianMachine, DebianMachine];
 export const textOf = (file: string): string => readFileSync(join(ROOT, file), "utf8");
