@@ -104,3 +104,16 @@ test("a reload may change the entries, and a file for nats-server may not have t
   deepEqual(diffOptions(load("jetstream {}").options, load(text).options).refusals, []);
   throws(() => loadNatsServerConfig(memoryHost({ a: text }), "a"), /Frond's option "streams"/);
 });
+
+test("a variable may have the name of streams, buckets or listeners, as in 0.11.0", () => {
+  const { jetstream, mqtt } = load(`
+    ALL: [{ name: LOG, subjects: ["log.>"] }]
+    jetstream { BUCKETS: 2GB, max_file_store: $BUCKETS, STREAMS: edge, domain: $STREAMS, streams: $ALL }
+    mqtt { LISTENERS: "127.0.0.1:1883", listen: $LISTENERS }
+  `).options;
+  deepEqual(
+    [jetstream.maxFileStore, jetstream.domain, jetstream.streams?.length, jetstream.buckets],
+    [2 ** 31, "edge", 1, []],
+  );
+  deepEqual([mqtt?.port, mqtt?.listeners], [1883, []]);
+});

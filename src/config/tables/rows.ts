@@ -26,6 +26,8 @@ export interface Kind<T> extends Labelled {
   readonly keepsZero?: true;
   /** Accepts an unquoted `1.5GB` or `0.5s`, which is a syntax error in nats-server. */
   readonly takesFractions?: true;
+  /** Earlier releases let a variable have the option's name, so a key that is used as one is no option. */
+  readonly yieldsToVariable?: true;
   /** Marks the value as a path, or these members of a block that has no table. */
   readonly paths?: PathUse | Readonly<Record<string, PathUse>>;
   read(node: ConfigNode, reading: Reading, key: string): T | undefined;
@@ -235,6 +237,13 @@ export function readInto<B>(
   }
   for (const [key, child] of node.value.entries) {
     const entry = find(schema, key, node.path !== null);
+    if (
+      child.usedVariable &&
+      entry !== undefined &&
+      "row" in entry &&
+      entry.row.kind.yieldsToVariable
+    )
+      continue;
     if (entry !== undefined && child.path !== null && !hasValidShape(entry, child, reading))
       continue;
     if (entry === undefined) {

@@ -198,6 +198,7 @@ const BUCKET = defineSchema<DeclaredBucket>({
 const listOf = <B>(label: string, schema: Schema<B>): Kind<readonly B[]> => ({
   label,
   schema,
+  yieldsToVariable: true,
   read: (node, reading, key) =>
     node.value.kind === "array"
       ? node.value.items.flatMap((item) => readBlock(schema, item, reading) ?? [])
