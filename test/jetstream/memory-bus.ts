@@ -166,8 +166,8 @@ export class MemoryBus implements Bus {
     return () => void this.paused--;
   }
 
-  canPauseSender(): boolean {
-    return this.canPause;
+  clientSender(): object | null {
+    return this.canPause ? this.client : null;
   }
 
   job(task: Task): void {
@@ -216,6 +216,8 @@ export class MemoryBus implements Bus {
 
   /** Stands for the link of the next messages, while `isLeafLinked` is set. */
   leafLink = {};
+  /** Stands for the client of the next messages, while `canPause` is set. */
+  client = {};
 
   leafSender(): object | null {
     return this.isLeafLinked ? this.leafLink : null;

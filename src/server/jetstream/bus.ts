@@ -169,13 +169,13 @@ export class AccountBus implements Bus {
 
   /** Only clients are paused: a leaf link also carries the traffic of others. */
   pauseSender(): (() => void) | null {
-    const link = this.context.scheduler.sender;
-    return link instanceof Link && this.canPauseSender() ? this.context.port.pause(link) : null;
+    const link = this.clientSender();
+    return link === null ? null : this.context.port.pause(link);
   }
 
-  canPauseSender(): boolean {
+  clientSender(): Link | null {
     const link = this.context.scheduler.sender;
-    return link instanceof Link && link.kind === KIND_CLIENT && isOpen(link);
+    return link instanceof Link && link.kind === KIND_CLIENT && isOpen(link) ? link : null;
   }
 
   job(task: Task): void {

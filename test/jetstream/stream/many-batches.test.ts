@@ -14,9 +14,9 @@ function hub(
   h.addStream({ allow_batched: true });
   const bus = Object.assign(h.bus(), { canPause, isLeafLinked: !canPause });
   const links: object[] = [];
-  // Each batch has its own link, unless they share one.
+  // Each batch has its own connection, unless they share one.
   const send = (id: number, flow: number, seq: number, operation = Math.min(seq - 1, 1)): void => {
-    bus.leafLink = links[sharesLink ? 0 : id] ??= {};
+    bus.leafLink = bus.client = links[sharesLink ? 0 : id] ??= {};
     h.send("s.a", body, "", `in.${id}.${flow}.fail.${seq}.${operation}.$FI`);
     if (seq === 1) h.advance();
   };
@@ -108,6 +108,26 @@ test("the batches of one link share 500 messages, so its queue stays short", () 
   deepEqual(intervals(), [1, 2, 4, 8, 10, 10]);
   for (let id = 1; id < 50; id++) send(id, 500, 2, 2);
   deepEqual(intervals(), [500]);
+});
+
+for (const [what, body, expected] of [
+  ["large messages share 500", "x".repeat(1997), [4, 8, 10, 10]],
+  ["small messages keep their flow", "21.5", [100]],
+] as const) {
+  test(`of 50 batches on one client connection, ${what}`, () => {
+    const { send, batch } = hub({}, { sharesLink: true, body });
+    const intervals = () => batch(100, 26).flatMap(({ msgs }) => msgs ?? []);
+    for (let id = 1; id < 50; id++) send(id, 100, 1);
+    deepEqual(intervals(), expected);
+    for (let id = 1; id < 50; id++) send(id, 100, 2, 2);
+    deepEqual(intervals(), [100]);
+  });
+}
+
+test("a client with a connection to itself keeps its flow with large messages", () => {
+  const { send, batch } = hub({ maxBufferedSize: 400_000 }, { body: "x".repeat(1997) });
+  for (let id = 1; id < 50; id++) send(id, 100, 1);
+  equal(batch(100, 2)[0].msgs, 100);
 });
 
 test("an open batch does not keep its reply subject in memory", () => {
