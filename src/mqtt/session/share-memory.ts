@@ -32,6 +32,15 @@ export class ShareMemory extends QueueMemory {
     return fits;
   }
 
+  /** Returns all skipped messages of a consumer to its group. */
+  returnSkipped(consumer: string): void {
+    for (const [key, subject] of this.#skipped) {
+      if (!key.startsWith(`${consumer} `)) continue;
+      this.#skipped.delete(key);
+      answer(this.#store, subject, false);
+    }
+  }
+
   /** Also returns one skipped message to its group, or all of them if no delivery is open. */
   release(size: number): void {
     this.add(-size);

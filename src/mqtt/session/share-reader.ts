@@ -286,6 +286,7 @@ export class ShareReader implements GroupReader, Holder {
   unsubscribe(): void {
     this.#stop();
     this.returnUnsent();
+    this.#member.memory.returnSkipped(this.name);
   }
 
   leave(): void {

@@ -240,6 +240,19 @@ test("a member that is unsubscribing takes no jobs while its session is being st
   await leaf.stop();
 });
 
+test("a member that unsubscribes returns the jobs that did not fit its memory", async (t) => {
+  const limits = { maxPending: 50_000, maxPayload: 20_000 };
+  const server = await start(t, { mqtt: MQTT, ...limits, ...users() });
+  const leaving = await member(server, "narrowed");
+  // One job fills the window, two more wait in memory, and the others are skipped.
+  const list = jobs("a", 8).map((job) => job.padEnd(10_000));
+  await send(server, list);
+  await leaving.message();
+  await leaving.unsubscribe(FILTER);
+  const got = await work(list.slice(1), await member(server, "kept"));
+  deepEqual(sorted(...got), list.slice(1));
+});
+
 const LARGE = jobs("a").map((job) => job.padEnd(200));
 
 for (const qos of [0, 1])
