@@ -113,6 +113,7 @@ export class Lifecycle {
       await this.#monitoring.close();
       throw error;
     }
+    server.jetstream.serverStarted();
     this.#unwatchClock = watchClock((slept) => this.#clockSet(slept), machineUptime);
     server.applyOptions();
     if (!server.isStopping) server.runs.write();

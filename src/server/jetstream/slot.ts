@@ -11,6 +11,7 @@ export interface JetStreamServer {
   readonly engine: Engine;
   readonly options: Options;
   readonly isStopping: boolean;
+  readonly jetstream: { readonly canStartFail: boolean };
   readonly platform: { readonly clock: { now(): Millis } };
   readonly authentication: { readonly operator: OperatorMode | null };
   readonly runs: { readonly possibleLoss: string };
@@ -24,6 +25,8 @@ export type DefaultStore = "temporary folder" | "memory";
 
 export class JetStreamSlot extends FeatureSlot {
   service: JetStreamService | null = null;
+  /** True until the server has opened its ports. */
+  canStartFail = true;
   readonly #server: JetStreamServer;
   readonly #defaultStore: DefaultStore;
 
@@ -35,6 +38,11 @@ export class JetStreamSlot extends FeatureSlot {
 
   start(): Promise<void> {
     return this.inTurn(() => this.#follow());
+  }
+
+  serverStarted(): void {
+    this.canStartFail = false;
+    this.service?.declared?.applyPostponed();
   }
 
   /** The rest of the new configuration holds even if JetStream cannot start. */

@@ -72,6 +72,30 @@ test("streams are created at each start, and one that matches is not written", a
   deepEqual([await site.messages("LOG"), await site.messages("LIVE")], [1, 1]);
 });
 
+test("a start that fails at a port changes no existing stream, and the next one does", async (t) => {
+  const before = streams(log("max_msgs: 100"));
+  const site = await DeclaredSite.start(t, before);
+  await site.client.fill("log.a", 1, 20);
+  const taken = `leafnodes { listen: "${new URL((await start(t, {})).server.clientUrl).host}" }`;
+  const moved = "{ name: LOG, subjects: [tank], max_msgs: 1000 }";
+  const lowered = streams(log("max_msgs: 2, accept_loss { max_msgs: 2 }"));
+  const raised = streams('{ name: NEW, subjects: ["log.>"] }', moved);
+  for (const edit of [lowered, raised]) {
+    await site.stop();
+    site.write(edit, taken);
+    await rejects(site.start(), { code: "PORT_IN_USE" });
+    site.write(before);
+    await site.start();
+    deepEqual([await site.errors(), await site.messages("LOG")], [{}, 20]);
+    deepEqual((await site.config("LOG")).subjects, ["log.>"]);
+  }
+  site.write(raised);
+  await site.restart();
+  await site.client.put("tank", "1");
+  await site.client.put("log.a", "1");
+  deepEqual([await site.messages("LOG"), await site.messages("NEW")], [21, 1]);
+});
+
 test("other subjects, higher limits and discard: new apply, and other settings stay", async (t) => {
   const site = await DeclaredSite.start(t, streams(log("max_msgs: 3, max_age: 1h")));
   await site.client.fill("log.a", 1, 3);
@@ -237,13 +261,14 @@ test("the entries wait until a reload enables JetStream", async (t) => {
 
 test("stored streams of all accounts keep their room, and an account's limits hold", async (t) => {
   const top = `no_auth_user: b, accounts {
-    A { jetstream { max_streams: 1 } }, B { jetstream: enabled, users: [{ user: b }] } }`;
+    A { jetstream { max_streams: 1 } }, B { jetstream: enabled, users: [{ user: b }] }
+    C { jetstream: enabled } }`;
   const site = await DeclaredSite.start(t, "max_file_store: 1000", top);
   await site.client.stream("OLD", { max_bytes: 800 });
-  const entry = (name: string, size: number) =>
-    `{ name: ${name}, subjects: [${name}], account: A, max_bytes: ${size} }`;
+  const entry = (name: string, size: number, account = "A") =>
+    `{ name: ${name}, subjects: [${name}], account: ${account}, max_bytes: ${size} }`;
   site.write(
-    `max_file_store: 1000, ${streams(entry("X", 300), entry("Y", 100), entry("Z", 1))}`,
+    `max_file_store: 1000, ${streams(entry("X", 300, "C"), entry("Y", 100), entry("Z", 1))}`,
     top,
   );
   await site.restart();
