@@ -166,8 +166,8 @@ export class MemoryBus implements Bus {
     return () => void this.paused--;
   }
 
-  clientSender(): object | null {
-    return this.canPause ? this.client : null;
+  canPauseSender(): boolean {
+    return this.canPause;
   }
 
   job(task: Task): void {
@@ -216,8 +216,6 @@ export class MemoryBus implements Bus {
 
   /** Stands for the link of the next messages, while `isLeafLinked` is set. */
   leafLink = {};
-  /** Stands for the client of the next messages, while `canPause` is set. */
-  client = {};
 
   leafSender(): object | null {
     return this.isLeafLinked ? this.leafLink : null;

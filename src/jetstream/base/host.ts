@@ -70,8 +70,8 @@ export interface Bus {
    * that resumes it. Returns null outside a handler, or if the sender cannot be paused.
    */
   pauseSender(): (() => void) | null;
-  /** Identifies the client that `pauseSender` would pause. Null for other senders. */
-  clientSender(): object | null;
+  /** Whether `pauseSender` would succeed. */
+  canPauseSender(): boolean;
   /** Runs long work in slices, from the next turn on. Accounts take turns. `task.return()` cancels. */
   job(task: Task): void;
   /** Copies the message that is being handled. The result passes it to `handler`, with its sender. */

@@ -169,13 +169,13 @@ export class AccountBus implements Bus {
 
   /** Only clients are paused: a leaf link also carries the traffic of others. */
   pauseSender(): (() => void) | null {
-    const link = this.clientSender();
-    return link === null ? null : this.context.port.pause(link);
+    const link = this.context.scheduler.sender;
+    return link instanceof Link && this.canPauseSender() ? this.context.port.pause(link) : null;
   }
 
-  clientSender(): Link | null {
+  canPauseSender(): boolean {
     const link = this.context.scheduler.sender;
-    return link instanceof Link && link.kind === KIND_CLIENT && isOpen(link) ? link : null;
+    return link instanceof Link && link.kind === KIND_CLIENT && isOpen(link);
   }
 
   job(task: Task): void {

@@ -14,16 +14,17 @@ function hub(
   h.addStream({ allow_batched: true });
   const bus = Object.assign(h.bus(), { canPause, isLeafLinked: !canPause });
   const links: object[] = [];
-  // Each batch has its own connection, unless they share one.
+  // Each batch has its own link, unless they share one.
   const send = (id: number, flow: number, seq: number, operation = Math.min(seq - 1, 1)): void => {
-    bus.leafLink = bus.client = links[sharesLink ? 0 : id] ??= {};
+    bus.leafLink = links[sharesLink ? 0 : id] ??= {};
     h.send("s.a", body, "", `in.${id}.${flow}.fail.${seq}.${operation}.$FI`);
     if (seq === 1) h.advance();
   };
   /** Sends a whole batch with the ID 0, and returns its answers. */
-  const batch = (flow: number, count: number) => {
+  const batch = (flow: number, count: number, late: number[] = []) => {
     const answers = h.subscribe("in.0.>");
     for (let seq = 1; seq < count; seq++) {
+      if (late.includes(seq)) h.advance(1000);
       send(0, flow, seq);
       h.advance();
     }
@@ -35,19 +36,14 @@ function hub(
   return { h, send, batch };
 }
 
-for (const [sender, canPause] of [
-  ["a client", true],
-  ["a link", false],
-] as const) {
-  test(`beside 1,100 open batches, the readings of ${sender} keep their flow`, () => {
-    const { send, batch } = hub({}, { canPause });
-    for (let id = 1; id <= 1100; id++) send(id, 46, 1);
-    deepEqual(
-      batch(46, 100).map(({ type, seq, msgs, count }) => (type === "ack" ? [seq, msgs] : count)),
-      [[0, 46], [46, 46], [92, 46], 100],
-    );
-  });
-}
+test("beside 1,100 open batches, the readings of a link keep their flow", () => {
+  const { send, batch } = hub({}, { canPause: false });
+  for (let id = 1; id <= 1100; id++) send(id, 46, 1);
+  deepEqual(
+    batch(46, 100).map(({ type, seq, msgs, count }) => (type === "ack" ? [seq, msgs] : count)),
+    [[0, 46], [46, 46], [92, 46], 100],
+  );
+});
 
 test("a batch is answered at least once in 500 messages", () => {
   deepEqual(
@@ -101,34 +97,28 @@ test("an idle batch that has reserved the whole budget does not hold back anothe
   deepEqual(intervals, [1, 2, 4, 8, 16, 32, 50, 50]);
 });
 
-test("the batches of one link share 500 messages, so its queue stays short", () => {
-  const { send, batch } = hub({}, { canPause: false, sharesLink: true });
-  const intervals = () => batch(500, 26).flatMap(({ msgs }) => msgs ?? []);
-  for (let id = 1; id < 50; id++) send(id, 500, 1);
-  deepEqual(intervals(), [1, 2, 4, 8, 10, 10]);
-  for (let id = 1; id < 50; id++) send(id, 500, 2, 2);
-  deepEqual(intervals(), [500]);
-});
-
-for (const [what, body, expected] of [
-  ["large messages share 500", "x".repeat(1997), [4, 8, 10, 10]],
-  ["small messages keep their flow", "21.5", [100]],
+for (const [senders, canPause] of [
+  ["clients", true],
+  ["one link", false],
 ] as const) {
-  test(`of 50 batches on one client connection, ${what}`, () => {
-    const { send, batch } = hub({}, { sharesLink: true, body });
-    const intervals = () => batch(100, 26).flatMap(({ msgs }) => msgs ?? []);
-    for (let id = 1; id < 50; id++) send(id, 100, 1);
-    deepEqual(intervals(), expected);
-    for (let id = 1; id < 50; id++) send(id, 100, 2, 2);
-    deepEqual(intervals(), [100]);
+  /** The intervals of a batch beside `others`. The line stalls for a second before each of `late`. */
+  const intervals = (others: number, count: number, late: number[] = []) => {
+    const { send, batch } = hub({}, { canPause, sharesLink: true });
+    for (let id = 1; id <= others; id++) send(id, 46, 1);
+    return batch(46, count, late).flatMap(({ msgs }) => msgs ?? []);
+  };
+
+  test(`beside 1,100 batches of ${senders}, a batch on a fast line grows to its flow`, () => {
+    deepEqual(intervals(1100, 160), [1, 2, 4, 8, 16, 32, 46, 46, 46]);
+  });
+
+  test(`the batches of ${senders} share 500 messages on a slow line, so its queue stays short`, () => {
+    deepEqual(intervals(49, 62, [20]), [1, 2, 4, 8, 16, 10, 10, 10, 10]);
+    // A slow interval within the share only postpones the growth.
+    deepEqual(intervals(49, 42, [10]), [1, 2, 4, 8, 10, 20]);
+    deepEqual(intervals(0, 100, [10, 60]), [46, 46, 46]);
   });
 }
-
-test("a client with a connection to itself keeps its flow with large messages", () => {
-  const { send, batch } = hub({ maxBufferedSize: 400_000 }, { body: "x".repeat(1997) });
-  for (let id = 1; id < 50; id++) send(id, 100, 1);
-  equal(batch(100, 2)[0].msgs, 100);
-});
 
 test("an open batch does not keep its reply subject in memory", () => {
   const { h } = hub();
