@@ -114,8 +114,8 @@ for (const [senders, canPause] of [
 
   test(`the batches of ${senders} share 500 messages on a slow line, so its queue stays short`, () => {
     deepEqual(intervals(49, 62, [20]), [1, 2, 4, 8, 16, 10, 10, 10, 10]);
-    // A slow interval within the share only postpones the growth.
-    deepEqual(intervals(49, 42, [10]), [1, 2, 4, 8, 10, 20]);
+    deepEqual(intervals(49, 42, [10]), [1, 2, 4, 8, 10, 10, 10]);
+    deepEqual(intervals(1100, 105, [40, 90]), [1, 2, 4, 8, 16, 32, 16, 16, 8, 8]);
     deepEqual(intervals(0, 100, [10, 60]), [46, 46, 46]);
   });
 }
