@@ -206,6 +206,15 @@ const CASES: Readonly<Record<string, Case>> = {
       return trace.includes(`"subj":"${onWire(`${word}.x`)}"`) ? "traced" : trace;
     },
   },
+  "jetstream.streams.subjects": {
+    options: { jetstream: { streams: [{ name: "S", subjects: ["W.>"], storage: "memory" }] } },
+    play: async (server, word, t) => {
+      const peer = await join(t, server, "");
+      peer.send(`SUB ack 1\r\nPUB ${onWire(word)}.a ack 0\r\n\r\n`);
+      return /"stream":"(\w+)"/.exec(await peer.until(/"seq":\s*1/))?.[1] ?? "";
+    },
+    expected: "S",
+  },
   "leafnodes.spool.subjects": spooling({ remotes: [{ url: "nats://127.0.0.1:1", spool: SPOOL }] }),
   "leafnodes.spools.subjects": spooling({ port: -1, spools: [{ name: "absent", ...SPOOL }] }),
   "leafnodes.spool.latest": spooling(
