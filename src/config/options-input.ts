@@ -1399,7 +1399,10 @@ export interface JetstreamLimitsBatchInput {
   readonly maxInflightTotal?: number | undefined;
   /** Messages per atomic batch; 0 means 1000. Default: `0`. */
   readonly maxMsgs?: number | undefined;
-  /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
+  /**
+   * Idle time after which a batch is abandoned; 0 means 10s. Without a limit on open batches, a
+   * fast batch over a link gets 1m. Default: `0s`.
+   */
   readonly timeout?: number | string | undefined;
 }
 

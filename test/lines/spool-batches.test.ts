@@ -92,13 +92,36 @@ test("a reload that turns batches off during a backlog loses nothing", async (t)
 /** The stream republishes what it stores, in the order of storing. */
 const REPUBLISHING = { ...FAST, republish: { src: "t.>", dest: "stored.>" } };
 
+const limiting = (batch: string) => `jetstream { max_mem: 1GB, limits { batch { ${batch} } } }`;
+
+for (const [batch, isForgotten] of [
+  ["", false],
+  ["timeout: 10s", true],
+  ["max_inflight_total: 100", true],
+] as const)
+  test(`a stall of 12 s ${isForgotten ? `ends a batch with ${batch}` : "ends no batch by default"}`, async (t) => {
+    const site = await start(t, { up: 9.6, roundTrip: 2000, hub: limiting(batch) });
+    for (let i = 0; i < 600; i++) site.publish(1, `t.${i % 20}`);
+    await site.timeUntil("a part of the backlog", () => site.seen.count > 200, HOUR);
+    site.line.isOn = false;
+    await run(12 * SECOND);
+    site.line.isOn = true;
+    await site.drain(HOUR);
+    deepEqual([await site.stored(), site.seen.repeats > 0], [600, isForgotten]);
+  });
+
 for (const [up, roundTrip, count] of [
   [256, 80, 6000],
   [9.6, 2000, 1500],
   [2.4, 600, 600],
 ] as const)
   test(`a backlog keeps its order through stalls of 12 s at ${up} kbit/s`, async (t) => {
-    const site = await start(t, { up, roundTrip, stream: REPUBLISHING });
+    const site = await start(t, {
+      up,
+      roundTrip,
+      stream: REPUBLISHING,
+      hub: limiting("timeout: 10s"),
+    });
     const stored = site.atHub.subscribe("stored.>");
     const all = Array.from({ length: count }, (_, i) => site.publish(1, `t.${i % 20}`));
     for (const part of [0.2, 0.55, 0.7]) {

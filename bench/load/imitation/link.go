@@ -175,6 +175,7 @@ func (d *device) receive(l *link, text string, words []string, body []byte) {
 		case !isBatch || n != l.batchID || l.phase != map[bool]string{true: "batch", false: "probe"}[id[0] == '0']:
 		case code != 0:
 			count("refused", 1)
+			count("refused with "+strconv.Itoa(code), 1)
 			if l.phase == "probe" {
 				l.probeAt = now() + 500
 				d.batchFailed(l, 0.5)

@@ -60,6 +60,8 @@ export interface ServerLimits {
   readonly maxBatchesTotal: number;
   readonly maxBatchSize: number;
   readonly batchTimeout: Millis;
+  /** For fast batches over links. When a large fleet returns, the hub's own backlog delays their members. */
+  readonly linkBatchTimeout: Millis;
 }
 
 export const DEFAULT_OPTIONS: JetStreamOptions = {
@@ -96,6 +98,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
     maxBatchesTotal: 0,
     maxBatchSize: 1000,
     batchTimeout: 10_000,
+    linkBatchTimeout: 60_000,
   },
 };
 

@@ -30,6 +30,10 @@ export function jetStreamOptions(
   const usual = DEFAULT_OPTIONS.limits;
   const { sync, syncDelay, expiryDelay, confine } = frondSettings({ serverMetadata });
   const { deriveMaxStorage, diskSpace } = capacity.disk ?? DEFAULT_OPTIONS;
+  const { timeout, maxInflightPerStream, maxInflightTotal } = limits.batch;
+  const batchTimeout = positiveOr(timeout, usual.batchTimeout);
+  // Abandoned batches must not hold the places of a configured limit for longer.
+  const limitsBatches = timeout > 0 || maxInflightPerStream > 0 || maxInflightTotal > 0;
   return {
     serverName,
     serverId,
@@ -66,7 +70,8 @@ export function jetStreamOptions(
       maxBatchesPerStream: Math.max(0, limits.batch.maxInflightPerStream),
       maxBatchesTotal: Math.max(0, limits.batch.maxInflightTotal),
       maxBatchSize: positiveOr(limits.batch.maxMsgs, usual.maxBatchSize),
-      batchTimeout: positiveOr(limits.batch.timeout, usual.batchTimeout),
+      batchTimeout,
+      linkBatchTimeout: limitsBatches ? batchTimeout : usual.linkBatchTimeout,
     },
   };
 }

@@ -120,6 +120,20 @@ for (const [senders, canPause] of [
   });
 }
 
+for (const [sender, canPause, timeout] of [
+  ["a client", true, 10_000],
+  ["a link", false, 60_000],
+] as const)
+  test(`an idle batch of ${sender} is forgotten after ${timeout} ms`, () => {
+    const { h, send } = hub({}, { canPause });
+    const open = () => h.js.accounts.get("A")?.openBatches.fast;
+    send(1, 10, 1);
+    h.advance(timeout - 100);
+    equal(open(), 1);
+    h.advance(200);
+    equal(open(), 0);
+  });
+
 test("an open batch does not keep its reply subject in memory", () => {
   const { h } = hub();
   setFlagsFromString("--expose-gc");

@@ -78,7 +78,8 @@ export class AtomicBatches {
     if (batch === undefined) {
       if (seq !== 1) return tooLong ?? apiError("atomicPublishIncompleteBatch");
       batch = { members: [], bytes: 0, memory: 0 };
-      if (!this.#open.open(id, batch)) return apiError("atomicPublishTooManyInflight");
+      if (!this.#open.open(id, batch, this.#stream.options.limits.batchTimeout))
+        return apiError("atomicPublishTooManyInflight");
     }
     if (commit !== undefined && commit !== "1" && commit !== "eob") {
       this.#close(id);
