@@ -181,7 +181,9 @@ const PAGES = {
     ...topics((name) => !SIZING_TOPICS.has(name) && !NICHE_TOPICS.has(name)),
   },
   "bench/results/README.md": {
-    results: [releasesText, "", tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
+    results: [releasesText(allCells), "", tableOf(allCells), "", overlapText, "", ...failures].join(
+      "\n",
+    ),
     ...topics((name) => NICHE_TOPICS.has(name)),
   },
   "docs/api-reference.md": {
@@ -193,7 +195,7 @@ const PAGES = {
     ]),
   },
   "docs/sizing.md": {
-    hubs: `${releasesText}\n\n${recordedTable(hubCells)}`,
+    hubs: `${releasesText(hubCells)}\n\n${recordedTable(hubCells)}`,
     ...topics((name) => SIZING_TOPICS.has(name)),
   },
   "docs/troubleshooting.md": {

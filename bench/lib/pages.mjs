@@ -1,34 +1,44 @@
 /** Turns the recorded run into the tables and the chart of the manual. */
 import { readFileSync } from "node:fs";
 import { HEADLINES, HUBS, README_LINES, SLOW_LINKS, TOPICS } from "../published.mjs";
-import { RECORDED, short } from "./report.mjs";
+import { RECORDED, SET_UP, short } from "./report.mjs";
 import { overlaps } from "./statistics.mjs";
 
 /**
  * @typedef {import("./statistics.mjs").Line} Line
  * @typedef {import("../published.mjs").Figure} Figure
+ * @typedef {import("./report.mjs").SetUp} SetUp
  */
 
 const HOURS_A_YEAR = 365 * 24;
 
 /** @type {import("./report.mjs").Report} */
-const run = JSON.parse(readFileSync(RECORDED, "utf8"));
-const lines = run.rows.flatMap((row) => row.lines);
+const record = JSON.parse(readFileSync(RECORDED, "utf8"));
+const lines = record.rows.flatMap((row) => row.lines);
+const setUps = record.rows.map(({ earlier }) => earlier ?? record);
 
-/** The set-up of a line that an earlier run measured. @param {string} label */
-const earlierOf = (label) =>
-  run.rows.find((row) => row.lines.some((line) => line.label === label))?.earlier;
+/** @param {SetUp} one @param {SetUp} other */
+const isSame = (one, other) => SET_UP.every((key) => one[key] === other[key]);
+/** @param {SetUp} setUp */
+const rowsOf = (setUp) => setUps.filter((one) => isSame(one, setUp)).length;
+/** The pages describe the run that measured the most rows. */
+const run = setUps.reduce((most, one) => (rowsOf(one) > rowsOf(most) ? one : most));
+
+/** @param {string} label */
+const setUpOf = (label) =>
+  setUps[record.rows.findIndex((row) => row.lines.some((line) => line.label === label))] ?? run;
 
 /** @param {Line} line */
 const hasAllRounds = ({ label, frond, other }) =>
-  [frond, other].every(
-    (side) => side === null || side.rounds.length === (earlierOf(label) ?? run).rounds,
-  );
+  [frond, other].every((side) => side === null || side.rounds.length === setUpOf(label).rounds);
 
-/** A line of an earlier run names its release. @param {string} title @param {string} label */
+/** @param {SetUp} setUp */
+const markOf = ({ frond }) => `(${frond.split(" ")[0]})`;
+
+/** A line of another run names its release. @param {string} title @param {string} label */
 function titled(title, label) {
-  const release = earlierOf(label)?.frond.split(" ")[0];
-  return release === undefined ? title : `${title} (${release})`;
+  const setUp = setUpOf(label);
+  return isSame(setUp, run) ? title : `${title} ${markOf(setUp)}`;
 }
 
 /** @param {string} label */
@@ -104,32 +114,33 @@ function cells(figures, show = withRange) {
   return [head, ...rows].map((row) => row.filter((_, i) => isUsed[i]));
 }
 
-/** Says where the rows that name a release come from, or is empty. */
-function earlierText() {
-  const runs = run.rows
-    .flatMap(({ earlier }) => earlier ?? [])
+/** Says where the rows that name a release come from, or is empty. @param {string[][]} shown */
+function otherRunsText(shown) {
+  const runs = setUps
+    .filter((setUp) => !isSame(setUp, run) && shown.join().includes(markOf(setUp)))
     .map(({ frond, other, machine, rounds, date }) => {
       const place = machine === run.machine ? "" : ` on ${machine}`;
       return `Frond ${frond} and nats-server ${other}${place}, ${rounds} rounds on ${date}`;
     });
   if (runs.length === 0) return "";
-  return ` A row that names a release is from an earlier run: ${[...new Set(runs)].join("; ")}.`;
+  return ` A row that names a release is from another run: ${[...new Set(runs)].join("; ")}.`;
 }
 
-const earlierRuns = earlierText();
 export const overlapText =
   "† marks a ratio whose two ranges overlap, so the run shows no difference there.";
 /** @param {string[][]} shown The cells that follow the text. Without a mark among them, it needs no explanation. */
 export const runText = (shown) =>
-  `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.${shown.join().includes("†") ? ` ${overlapText}` : ""}${earlierRuns}`;
-export const releasesText = `The run measured Frond ${run.frond} and nats-server ${run.other}.${earlierRuns}`;
+  `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.${shown.join().includes("†") ? ` ${overlapText}` : ""}${otherRunsText(shown)}`;
+/** @param {string[][]} shown */
+export const releasesText = (shown) =>
+  `The run measured Frond ${run.frond} and nats-server ${run.other}.${otherRunsText(shown)}`;
 export const conditionsText = [
-  `The run is from ${run.date}.`,
-  run.steal
-    ? `The machine is virtual, and its host withheld ${(100 * run.steal).toFixed(1)} % of the CPU time.`
+  `The rows without a release are from ${run.date}.`,
+  run === record && record.steal
+    ? `The machine is virtual, and its host withheld ${(100 * record.steal).toFixed(1)} % of the CPU time.`
     : "",
 ].join(" ");
-export const failures = run.rows.flatMap(({ row, errors }) =>
+export const failures = record.rows.flatMap(({ row, errors }) =>
   errors.map((error) => `- A measurement of "${row}" failed: \`${error.split("\n")[0]}\``),
 );
 const headlines = recorded(HEADLINES);

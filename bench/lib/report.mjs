@@ -16,7 +16,7 @@ import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 /** The run that the manual shows. */
 export const RECORDED = new URL("../results/run.json", import.meta.url);
 
-const SET_UP = /** @type {const} */ (["frond", "other", "machine", "rounds"]);
+export const SET_UP = /** @type {const} */ (["frond", "other", "machine", "rounds"]);
 
 /**
  * Adds the rows of the record that a run did not measure. Each keeps the set-up that measured it.
