@@ -1,6 +1,11 @@
-/** A reporter for node:test that prints the progress, the failures, the reasons for skipped tests and the totals. */
+/**
+ * A reporter for node:test that prints the progress, the failures, the reasons for skipped tests and the totals.
+ * With `FROND_TIMES=FILE`, it appends each test's milliseconds, place and name to that file.
+ */
+import { appendFileSync } from "node:fs";
 import { inspect } from "node:util";
 
+const TIMES_FILE = process.env["FROND_TIMES"];
 const PROGRESS_INTERVAL = 5000;
 /** The summary names a test or file that ends this long after the previous one. */
 const LONG_WAIT = 60_000;
@@ -11,6 +16,8 @@ export default async function* summary(events) {
   const stderr = new Map();
   /** @type {Map<string, number>} */
   const skips = new Map();
+  /** @type {string[]} The totals repeat these, because CI shows only the end of the output. */
+  const failures = [];
   // Node 20 reports the tests that `--test-only` leaves out as skipped.
   let unselected = 0;
   let finished = 0;
@@ -21,6 +28,8 @@ export default async function* summary(events) {
     // Unlike `test:pass`, this event does not wait for the files before its own.
     if (type === "test:complete") {
       finished++;
+      const row = [Math.round(data.details.duration_ms), `${data.file}:${data.line}`, data.name];
+      if (TIMES_FILE) appendFileSync(TIMES_FILE, `${row.join("\t")}\n`);
       const wait = performance.now() - lastEnd;
       lastEnd += wait;
       if (wait >= LONG_WAIT) yield `waited ${Math.round(wait / 1000)} s for ${data.name}\n`;
@@ -38,12 +47,14 @@ export default async function* summary(events) {
       if (Reflect.get(error, "failureType") === "subtestsFailed") continue;
       // A file that crashed is reported as a test of that name, and the cause is in its stderr.
       const cause = stderr.get(data.name) ?? inspect(error.cause ?? error);
+      failures.push(`failed: ${data.name} (${data.file}:${data.line})\n`);
       yield `✖ ${data.name}\n  ${data.file}:${data.line}\n${cause.replace(/^/gm, "  ")}\n\n`;
     }
     const isTotal =
       type === "test:diagnostic" &&
       /^(pass|fail|cancelled|skipped|tests|duration_ms) [\d.]+$/.test(data.message);
     if (!isTotal) continue;
+    yield* failures.splice(0);
     for (const [reason, count] of skips) yield `${count} skipped: ${reason}\n`;
     skips.clear();
     const [name, total] = data.message.split(" ");
