@@ -32,7 +32,9 @@ const CLOCK_CHECK_INTERVAL: Millis = 1;
 /** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
 const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
 
+/** The log keeps one waiting read for each callback, so the backlog must not share the urgent lane's. */
 const WAKE = (): void => {};
+const WAKE_URGENT = (): void => {};
 
 /** The host must call `Spool.run` after each of its tasks and timers. */
 export interface SpoolHost extends StorageHost {
@@ -76,6 +78,8 @@ export class SpoolQueue {
   /** The date for new records, and when it was read. */
   #date = 0;
   #clockCheckedAt: Millis = -Infinity;
+  /** After a read error, this urgent message gives way to the backlog, because each retry delays all reads. */
+  #failedUrgent = -1;
 
   /** Throws a `StorageError` if the files cannot be read. */
   constructor(host: SpoolHost, place: QueuePlace) {
@@ -248,8 +252,10 @@ export class SpoolQueue {
   }
 
   /** Like `next`, but does not wait for a slow disk. After "later", a host task runs the spool again. */
-  poll(from: number, into: SpoolRecord): "read" | "later" | "end" {
-    if (this.next(from, into, WAKE)) return "read";
+  poll(from: number, into: SpoolRecord, isUrgent = false): "read" | "later" | "end" {
+    if (isUrgent && this.log.isReadFailing) this.#failedUrgent = from;
+    const wake = isUrgent && from !== this.#failedUrgent ? WAKE_URGENT : WAKE;
+    if (this.next(from, into, wake)) return "read";
     return this.log.index.next(from) === 0 ? "end" : "later";
   }
 

@@ -1,6 +1,7 @@
 /** `urgent` and `latest` in a spool. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { StorageError } from "../../src/storage/index.ts";
 import { Harness, numbers } from "./harness.ts";
 import { FULL, SimulatedHub } from "./simulated-hub.ts";
 
@@ -21,6 +22,41 @@ test("urgent messages overtake the backlog, also after a restart or a reload", (
     h.publish("t.alarm", "second");
     deepEqual(drain(h), ["first", "second", ...numbers(1, 100)]);
   }
+});
+
+/** A backlog of many files with an alarm at its end, on a slow disk and no longer in the cache. */
+function coldBacklog(): Harness {
+  const h = new Harness({ urgent: ["t.alarm"] });
+  for (const body of numbers(1, 500)) h.publish("t.a", body);
+  h.publish("t.alarm", "alarm");
+  h.advance(60_000);
+  h.disk.readDelay = 5;
+  return h;
+}
+
+test("a slow disk reads an urgent message before the backlog", () => {
+  const h = coldBacklog();
+  const peer = h.connect("t.a", "t.alarm");
+  h.confirm();
+  h.advance(1000);
+  deepEqual(peer.bodies, ["alarm", ...numbers(1, 500)]);
+});
+
+test("an urgent message whose file cannot be read does not stop the older files", (t) => {
+  const h = coldBacklog();
+  const last = h.spool.queue.log.index.segments.at(-1)?.path;
+  const read = h.disk.read.bind(h.disk);
+  t.mock.method(h.disk, "read", (path: string, position: number, into: Uint8Array) => {
+    if (path === last) throw new StorageError("io", "permission denied");
+    return read(path, position, into);
+  });
+  const peer = h.connect("t.a", "t.alarm");
+  h.confirm();
+  h.advance(3000);
+  deepEqual(peer.bodies.slice(0, 400), numbers(1, 400));
+  t.mock.restoreAll();
+  h.advance(5000);
+  deepEqual(peer.bodies.toSorted(), ["alarm", ...numbers(1, 500)].toSorted());
 });
 
 test("a full spool discards urgent messages last", () => {

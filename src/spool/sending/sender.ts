@@ -436,7 +436,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
       if (batches?.prepare(this.#cursor, backlogEnd, rate, now) === false) break;
       const value = index.latest.isEmpty ? null : this.#nextMovedValue();
       if (value === "more") continue;
-      const found = queue.poll(value?.seq ?? this.#cursor, record);
+      const found = queue.poll(value?.seq ?? this.#cursor, record, this.#lane.isUrgent);
       if (found === "end") this.#cursor = queue.log.lastSeq + 1;
       if (found !== "read") break;
       const { seq } = record;

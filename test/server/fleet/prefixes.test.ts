@@ -174,8 +174,9 @@ test("a hub that subscribes to the local subjects gets no reading on them", asyn
 
 test("a backlog follows a corrected prefix in batches, and urgent, latest and peek see local subjects", async (t) => {
   const { options, readings } = await startSite(t);
+  // From a file, cached readings may leave while the disk still reads the alarm.
   const withPrefix = (prefix: string): StartOptions =>
-    options({ urgent: ["alarm"], spool: { ...SPOOL, prefix, latest: ["mode"] } });
+    options({ urgent: ["alarm"], spool: { ...SPOOL, prefix, latest: ["mode"], store: "memory" } });
   const device = await start(t, withPrefix("typo"));
   const levels = Array.from({ length: 200 }, (_, n) => `level ${100 + n}`);
   for (const line of ["mode a", "mode b", ...levels, "alarm on"])
