@@ -24,7 +24,7 @@ import type { Refusal } from "./policy.ts";
 const MIN_BACKLOG = 32;
 /** An acknowledgement covers at most this much of the line's traffic, so that short contacts make progress. */
 const FLOW_TIME: Millis = 1000;
-/** A stream forgets a batch after 10 s without a message, so a message that takes longer than this goes alone. */
+/** A stream may forget a batch after 10 s without a message, so a message that takes longer than this goes alone. */
 const MAX_MESSAGE_TIME: Millis = 5000;
 /** The flow grows from this with the stream's speed, so that a slow stream answers in time. */
 const FIRST_FLOW = 64;

@@ -109,13 +109,13 @@ for (const [senders, canPause] of [
   };
 
   test(`beside 1,100 batches of ${senders}, a batch on a fast line grows to its flow`, () => {
-    deepEqual(intervals(1100, 160), [1, 2, 4, 8, 16, 32, 46, 46, 46]);
+    deepEqual(intervals(1100, 160), [1, 1, 2, 4, 8, 16, 32, 46, 46, 46]);
   });
 
   test(`the batches of ${senders} share 500 messages on a slow line, so its queue stays short`, () => {
     deepEqual(intervals(49, 62, [20]), [1, 2, 4, 8, 16, 10, 10, 10, 10]);
     deepEqual(intervals(49, 42, [10]), [1, 2, 4, 8, 10, 10, 10]);
-    deepEqual(intervals(1100, 105, [40, 90]), [1, 2, 4, 8, 16, 32, 16, 16, 8, 8]);
+    deepEqual(intervals(1100, 106, [40, 90]), [1, 1, 2, 4, 8, 16, 32, 16, 16, 8, 8]);
     deepEqual(intervals(0, 100, [10, 60]), [46, 46, 46]);
   });
 }
@@ -133,6 +133,14 @@ for (const [sender, canPause, timeout] of [
     h.advance(200);
     equal(open(), 0);
   });
+
+test("a program that dies behind a link holds the link's shares for only 10 s", () => {
+  const { h, send, batch } = hub({}, { canPause: false, sharesLink: true });
+  for (let id = 1; id <= 50; id++) send(id, 46, 1);
+  h.advance(10_100);
+  const intervals = batch(46, 70, [2, 4, 8, 16, 32]).flatMap(({ msgs }) => msgs ?? []);
+  deepEqual(intervals, [1, 2, 4, 8, 16, 32, 46]);
+});
 
 test("an open batch does not keep its reply subject in memory", () => {
   const { h } = hub();
