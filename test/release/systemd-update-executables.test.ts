@@ -142,9 +142,12 @@ async function killDuringUpdate(file: string, delay = 0): Promise<void> {
 /** Shortens the five minutes for which the updater waits for a link. */
 function hurry(t: TestContext): void {
   const file = join(device.root, "usr/local/bin/sleep");
-  writeFileSync(file, '#!/bin/sh\n[ "$1" != 5 ] || exit 0\nexec /bin/sleep "$@"\n', {
-    mode: 0o755,
-  });
+  // The pauses stay during a restart, or the rollback would begin before the new version has started.
+  const script = `#!/bin/sh
+[ "$1" != 5 ] || [ -n "$(systemctl list-jobs --no-legend frond.service)" ] || exit 0
+exec /bin/sleep "$@"
+`;
+  writeFileSync(file, script, { mode: 0o755 });
   t.after(() => rmSync(file));
 }
 
