@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { DAY, MINUTE, SECOND, Site, startSimulated, stopAll } from "./site.ts";
+import { useVirtualDisk } from "./virtual-disk.ts";
 import { clock, run } from "./virtual-time.ts";
 
 const { frondBlock } = await import("../../src/office/setup/templates.ts");
-const { NodeDisk } = await import("../../src/storage/node/node-disk.ts");
 const { directory } = await import("../../src/testing/servers/directory.ts");
 const { Client } = await import("./client.ts");
 
@@ -24,15 +24,7 @@ const without = (key: string): string =>
 /** Returns the hub's `store_dir` line, and the count of its syncs. */
 function slowDisk(t: TestContext) {
   const dir = mkdtempSync(join(ROOT, "hub-"));
-  // Virtual time would not wait for a read in the thread pool.
-  t.mock.method(NodeDisk.prototype, "mayBlockOnRead", () => false);
-  const sync = t.mock.method(NodeDisk.prototype, "sync", (_: string, done: (e: null) => void) => {
-    clock.after(SYNC_TIME, () => done(null));
-  });
-  t.mock.method(NodeDisk.prototype, "syncFolder", (_: string, done: (e: null) => void) => {
-    clock.after(0, () => done(null));
-  });
-  return { store: `store_dir: ${JSON.stringify(dir)}`, syncs: () => sync.mock.callCount() };
+  return { store: `store_dir: ${JSON.stringify(dir)}`, syncs: useVirtualDisk(t, SYNC_TIME) };
 }
 
 async function start(t: TestContext, settings: string, line = { up: 100_000, roundTrip: 2 }) {

@@ -4,9 +4,9 @@ import { rmSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { slowTest } from "../support/slow.ts";
 import { MINUTE, SECOND, Site, type SiteOptions } from "./site.ts";
+import { useVirtualDisk } from "./virtual-disk.ts";
 import { clock, run, runUntil } from "./virtual-time.ts";
 
-const { NodeDisk } = await import("../../src/storage/node/node-disk.ts");
 const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
 const { frondBlock } = await import("../../src/office/setup/templates.ts");
 const { directory } = await import("../../src/testing/servers/directory.ts");
@@ -16,12 +16,7 @@ const ROUND_TRIP = 100;
 /** The hub has a fleet's settings, and forgets a message's ID after a second. */
 async function start(t: TestContext, options: Partial<SiteOptions> = {}): Promise<Site> {
   const dir = directory();
-  // Virtual time would not wait for the thread pool.
-  t.mock.method(NodeDisk.prototype, "mayBlockOnRead", () => false);
-  for (const name of ["sync", "syncFolder"] as const)
-    t.mock.method(NodeDisk.prototype, name, (_: string, done: (error: null) => void) => {
-      clock.after(0, () => done(null));
-    });
+  useVirtualDisk(t);
   const site = await Site.start(t, {
     up: 1000,
     roundTrip: ROUND_TRIP,
