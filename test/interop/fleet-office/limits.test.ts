@@ -8,7 +8,7 @@ import { FleetManager } from "../../../src/office/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { natsServer, natsServer210, ServerUnderTest, skipWithout, until } from "../servers.ts";
-import { Office, startHub, statesOf } from "./office.ts";
+import { addListed, Office, startHub, statesOf } from "./office.ts";
 
 const accounts = (limits = "enabled"): string =>
   `accounts { APP { jetstream: ${limits}, users: [{ user: u0, password: p }] } }`;
@@ -160,7 +160,7 @@ test(
     );
     match(notes.join(), /FLEET_RESULTS has one/);
     const fleet = new FleetManager(nc);
-    await fleet.add(["a", "b"]);
+    await addListed(fleet, ["a", "b"]);
     deepEqual(statesOf(await fleet.results((await fleet.request("*", "valve")).id)), {
       a: "waiting",
       b: "waiting",

@@ -89,7 +89,7 @@ export class Office {
     );
     t.after(() => office.nc.close());
     await until("JetStream", () => office.fleet.init(options).catch(() => null));
-    await office.fleet.add(["a", "b", "c"]);
+    await addListed(office.fleet, ["a", "b", "c"]);
     if ((options.replicas ?? 1) === 1) return office;
     for (const name of "abc") await until("the consumer's replicas", () => office.#isSettled(name));
     awaitDeletions(office.nc, monitors.get(servers) ?? [], `A${account}`);
@@ -167,3 +167,12 @@ export class Office {
 
 export const statesOf = (rows: readonly RequestRow[]): Record<string, string> =>
   Object.fromEntries(rows.map(({ name, state }) => [name, state]));
+
+/** A cluster's member can confirm a new consumer before the leader lists it, and a pattern matches only that list. */
+export async function addListed(fleet: FleetManager, names: string[]): Promise<void> {
+  await fleet.add(names);
+  await until("the leader's list of consumers", async () => {
+    const listed = await fleet.api.consumerNames();
+    return names.every((name) => listed.includes(name));
+  });
+}
