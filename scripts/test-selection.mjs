@@ -4,7 +4,7 @@ import { posix } from "node:path";
 
 const FOLDER = new URL("../test/", import.meta.url);
 
-/** `npm test` runs the quick tests of these. Plain `.ci/run` also runs those of all other files. */
+/** `npm test` runs the quick tests of these. `--rest` runs those of all other files. */
 const FIRST = [
   ...["auth", "config", "core", "leaf", "sim", "spool", "storage", "wire"].map((f) => `^${f}/`),
   "^browser/options.",
