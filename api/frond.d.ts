@@ -1621,7 +1621,7 @@ interface JetstreamLimitsBatchInput {
     readonly maxMsgs?: number | undefined;
     /**
      * Idle time after which a batch is abandoned; 0 means 10s. Without a limit on open batches, a
-     * fast batch that begins alone on its link gets 1m. Default: `0s`.
+     * spool's batch that begins alone on its link gets 1m. Default: `0s`.
      */
     readonly timeout?: number | string | undefined;
 }

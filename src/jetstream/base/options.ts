@@ -60,7 +60,7 @@ export interface ServerLimits {
   readonly maxBatchesTotal: number;
   readonly maxBatchSize: number;
   readonly batchTimeout: Millis;
-  /** For a fast batch that begins alone on its link. When a large fleet returns, the hub's own backlog delays its members. */
+  /** For a spool's batch that begins alone on its link. When a large fleet returns, the hub's own backlog delays its members. */
   readonly linkBatchTimeout: Millis;
 }
 

@@ -8,7 +8,7 @@ import { Harness, type HarnessOptions } from "../harness.ts";
 
 function hub(
   options: HarnessOptions = {},
-  { canPause = true, sharesLink = false, body = "21.5" } = {},
+  { canPause = true, sharesLink = false, isSpool = true, body = "21.5" } = {},
 ) {
   const h = new Harness(options);
   h.addStream({ allow_batched: true });
@@ -17,7 +17,8 @@ function hub(
   // Each batch has its own link, unless they share one.
   const send = (id: number, flow: number, seq: number, operation = Math.min(seq - 1, 1)): void => {
     bus.leafLink = links[sharesLink ? 0 : id] ??= {};
-    h.send("s.a", body, "", `in.${id}.${flow}.fail.${seq}.${operation}.$FI`);
+    const batchId = isSpool ? `0${id}-Token12345` : `batch${id}`;
+    h.send("s.a", body, "", `in.${id}.${batchId}.${flow}.fail.${seq}.${operation}.$FI`);
     if (seq === 1) h.advance();
   };
   /** Sends a whole batch with the ID 0, and returns its answers. */
@@ -97,13 +98,14 @@ test("an idle batch that has reserved the whole budget does not hold back anothe
   deepEqual(intervals, [1, 2, 4, 8, 16, 32, 50, 50]);
 });
 
-for (const [senders, canPause] of [
-  ["clients", true],
-  ["one link", false],
+for (const [senders, kind] of [
+  ["clients", { isSpool: false }],
+  ["spools on one link", { canPause: false, sharesLink: true }],
+  ["programs on separate links", { canPause: false, isSpool: false }],
 ] as const) {
   /** The intervals of a batch beside `others`. The line stalls for a second before each of `late`. */
   const intervals = (others: number, count: number, late: number[] = []) => {
-    const { send, batch } = hub({}, { canPause, sharesLink: true });
+    const { send, batch } = hub({}, kind);
     for (let id = 1; id <= others; id++) send(id, 46, 1);
     return batch(46, count, late).flatMap(({ msgs }) => msgs ?? []);
   };
@@ -120,12 +122,13 @@ for (const [senders, canPause] of [
   });
 }
 
-for (const [sender, canPause, timeout] of [
-  ["a client", true, 10_000],
-  ["a link", false, 60_000],
+for (const [sender, kind, timeout] of [
+  ["a client", { isSpool: false }, 10_000],
+  ["a program behind a link", { canPause: false, isSpool: false }, 10_000],
+  ["a spool", { canPause: false }, 60_000],
 ] as const)
   test(`an idle batch of ${sender} is forgotten after ${timeout} ms`, () => {
-    const { h, send } = hub({}, { canPause });
+    const { h, send } = hub({}, kind);
     const open = () => h.js.accounts.get("A")?.openBatches.fast;
     send(1, 10, 1);
     h.advance(timeout - 100);
@@ -134,7 +137,7 @@ for (const [sender, canPause, timeout] of [
     equal(open(), 0);
   });
 
-test("a program that dies behind a link holds the link's shares for only 10 s", () => {
+test("abandoned batches hold the shares of their link for only 10 s", () => {
   const { h, send, batch } = hub({}, { canPause: false, sharesLink: true });
   for (let id = 1; id <= 50; id++) send(id, 46, 1);
   h.advance(10_100);
