@@ -122,6 +122,27 @@ for (const [senders, kind] of [
   });
 }
 
+for (const [sender, canPause] of [
+  ["a client", true],
+  ["a program behind a link", false],
+] as const)
+  test(`${sender} shares a slow line with the spools of other links`, () => {
+    const { h, send } = hub({}, { canPause: false });
+    for (let id = 1; id <= 49; id++) send(id, 46, 1);
+    Object.assign(h.bus(), { canPause, isLeafLinked: !canPause, leafLink: {} });
+    const answers = h.subscribe("own.>");
+    for (let seq = 1; seq <= 42; seq++) {
+      if (seq === 10) h.advance(1000);
+      h.send("s.a", "1", "", `own.batch.46.fail.${seq}.${Math.min(seq - 1, 1)}.$FI`);
+      h.advance();
+    }
+    h.advance(10);
+    deepEqual(
+      answers.map(({ json }) => json.msgs),
+      [1, 2, 4, 8, 10, 10, 10],
+    );
+  });
+
 for (const [sender, kind, timeout] of [
   ["a client", { isSpool: false }, 10_000],
   ["a program behind a link", { canPause: false, isSpool: false }, 10_000],
