@@ -221,6 +221,10 @@ export class MemoryBus implements Bus {
     return this.isLeafLinked ? this.leafLink : null;
   }
 
+  isClosed(link: object): boolean {
+    return link !== this.leafLink;
+  }
+
   #matches(subject: string): Subscription[] {
     return [...this.#subscriptions].filter((sub) => isSubset(subject as Latin1, sub.subject));
   }

@@ -8,14 +8,12 @@
  *
  * A follower watches the interest in the origin's API. It becomes `unreachable` from any state when
  * that interest goes, and requests a consumer as soon as it returns.
+ *
+ * A response or heartbeat that is overdue may only wait behind data on a slow line, and a new consumer
+ * would send that data again. So the follower first asks for an echo, which waits in the same queues.
+ * It gives up only if the echo arrives first.
  */
-import {
-  effort,
-  latin1ToUtf8,
-  type Millis,
-  utf8ToLatin1,
-  type WallTime,
-} from "../../core/index.ts";
+import { effort, type Latin1, latin1ToUtf8, type Millis, type WallTime } from "../../core/index.ts";
 import { type ApiError, apiError } from "../base/errors.ts";
 import type { Closable, Inbound, Target, Timer } from "../base/host.ts";
 import { send } from "../base/messaging.ts";
@@ -25,7 +23,9 @@ import type { Origin } from "./origin.ts";
 import { advanceCheckpoint, newPosition, type Position, savePosition } from "./position.ts";
 import {
   API_LEVELS,
+  type ConsumerRequest,
   consumerRequest,
+  echoRequest,
   readResponse,
   type RemoteConsumer,
   replySubject,
@@ -47,7 +47,8 @@ const MAX_RESET_TIMEOUT: Millis = 5000;
 /** The origin counts as silent after this long, or after three heartbeats if that is longer. */
 const MAX_SILENCE: Millis = 10_000;
 const MISSED_HEARTBEATS = 3;
-const MAX_SILENCE_AFTER_RECONNECT: Millis = 1300;
+/** The same after a reconnect or a stall. */
+const MAX_SILENCE_IN_DOUBT: Millis = 1300;
 /** Time for a new link's interest to arrive. */
 const RECONNECT_PAUSE: Millis = 100;
 /** Thousands of first requests at once would time out in the origin's queue, and be repeated. */
@@ -82,6 +83,12 @@ export class Follower {
   #reply: Closable | null = null;
   #session: SourcingSession | null = null;
   #probe: Closable | null = null;
+  /** The subscription stays open, so the answer to any of the repeats counts. */
+  #echo: { readonly reply: Closable; readonly request: ConsumerRequest } | null = null;
+  /** The leaf link over which the session's response came. */
+  #link: object | null = null;
+  /** The deliver subject of the last request. */
+  #deliverSubject: Latin1 = "";
   #failures = 0;
   #maxSilence = MAX_SILENCE;
   #requestedAt: Millis = -Infinity;
@@ -121,10 +128,14 @@ export class Follower {
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
     this.#failures = 0;
-    this.#checkedAt = this.#target.host.now();
-    if (this.state === "active") this.#timer.set(MAX_SILENCE_AFTER_RECONNECT);
+    // What was on its way is lost, and the consumer would only send what follows the gap.
+    if (this.#link !== null && this.#target.bus.isClosed(this.#link)) this.#enter("retrying");
+    if (this.state === "active") this.#expectSoon();
     else if (this.state === "retrying") this.#timer.set(RECONNECT_PAUSE);
-    else this.#timer.set(FIRST_RESPONSE_TIMEOUT);
+    else {
+      const due = this.#requestedAt + FIRST_RESPONSE_TIMEOUT - this.#target.host.now();
+      this.#timer.set(Math.max(RECONNECT_PAUSE, due));
+    }
   }
 
   /** `isRemoved`: nobody will continue, so the origin may delete the consumer. */
@@ -149,11 +160,17 @@ export class Follower {
     this.#reply?.close();
     this.#session?.close();
     this.#probe?.close();
-    this.#reply = this.#session = this.#probe = null;
+    this.#echo?.reply.close();
+    this.#reply = this.#session = this.#probe = this.#echo = this.#link = null;
+  }
+
+  #expectSoon(): void {
+    this.#checkedAt = this.#target.host.now();
+    this.#timer.set(MAX_SILENCE_IN_DOUBT);
   }
 
   #request(attempt = 0): void {
-    const { bus, host, store } = this.#target;
+    const { bus, store } = this.#target;
     effort.steps += FOLLOWER_EFFORT;
     if (!this.#target.isReady()) {
       this.#enter("retrying");
@@ -171,11 +188,48 @@ export class Follower {
     const level = API_LEVELS[this.origin.kind][attempt] ?? 0;
     const request = consumerRequest(this.#target, this.origin, this.position, level);
     this.#reply = bus.subscribe(request.reply, (message) => this.#respond(message, attempt));
+    this.#deliverSubject = request.deliverSubject;
     if (this.#subscribesEarly) this.#session = this.#open(request.deliverSubject);
-    this.#requestedAt = host.now();
+    this.#send(request);
+  }
+
+  #send(request: ConsumerRequest): void {
+    this.#requestedAt = this.#target.host.now();
     const longest = this.origin.config.consumer ? MAX_RESET_TIMEOUT : MAX_RESPONSE_TIMEOUT;
     this.#timer.set(Math.min(FIRST_RESPONSE_TIMEOUT * 2 ** this.#failures, longest));
-    send(bus, request.subject, request.body, request);
+    send(this.#target.bus, request.subject, request.body, request);
+  }
+
+  #askForEcho(): void {
+    effort.steps += FOLLOWER_EFFORT;
+    this.state = "requesting";
+    if (this.#echo === null) {
+      const request = echoRequest(this.#target, this.origin, this.position);
+      const reply = this.#target.bus.subscribe(request.reply, () => this.#echoed());
+      this.#echo = { reply, request };
+    }
+    this.#send(this.#echo.request);
+  }
+
+  /** What was overdue is lost. */
+  #echoed(): void {
+    const session = this.#reply === null ? this.#session : null;
+    if (session?.isStalled === true) return this.#stalled();
+    // After a reconnect the echo is requested early, which says nothing about the deliver subject.
+    const silence = this.#requestedAt - (this.heardAt ?? 0);
+    if (session?.isSilent === true && silence >= this.#maxSilence) this.#noteSilence();
+    else if (session !== null) this.#noteError("the origin stopped sending heartbeats");
+    this.#request();
+  }
+
+  /** What was overdue has arrived. */
+  #resume(): void {
+    this.#echo?.reply.close();
+    this.#echo = null;
+    this.state = "active";
+    this.#failures = 0;
+    this.#checkedAt = this.#target.host.now();
+    this.#timer.set(this.#maxSilence);
   }
 
   #respond(message: Inbound, attempt: number): void {
@@ -255,6 +309,7 @@ export class Follower {
     const early = this.#session?.subject === consumer.deliverSubject ? this.#session : null;
     if (early !== null) this.#session = null;
     this.#enter("active");
+    this.#link = this.#target.bus.leafSender();
     this.#session = early ?? this.#open(consumer.deliverSubject);
     this.apiError = null;
     this.#failures = 0;
@@ -272,9 +327,11 @@ export class Follower {
       delivery: this.#delivery,
       position: this.position,
       isMirror: this.origin.kind === "mirror",
+      isNamed: Boolean(this.origin.config.consumer),
       heard: (pending) => {
         this.heardAt = host.now();
         this.#hasWarnedOfSilence = false;
+        if (this.#echo !== null) this.#resume();
         if (pending !== null) this.pending = pending;
         else if (advanceCheckpoint(this.#target.store, this.position)) this.save();
       },
@@ -283,6 +340,7 @@ export class Follower {
         this.#isSaveDue = true;
         host.defer(this.#saveDeferred);
       },
+      stalled: () => this.#expectSoon(),
       ended: (end) => this.#ended(end),
     });
   }
@@ -292,15 +350,16 @@ export class Follower {
     if (this.state !== "stopped") this.save();
   };
 
+  #stalled(): void {
+    const { kind, config } = this.origin;
+    const error = apiError("sourceConsumerFlowControlStalled");
+    const problem = "is stalled on flow control, replies are not reaching the consumer";
+    const line = `JetStream stream ${this.#label} ${kind} '${config.name}' ${problem}`;
+    this.#fail(error, `${error.message}: responses on "$JS.FC.>" do not reach the origin`, line);
+  }
+
   #ended(end: SessionEnd): void {
     const { kind, config } = this.origin;
-    if (end === "stalled") {
-      const error = apiError("sourceConsumerFlowControlStalled");
-      const problem = "is stalled on flow control, replies are not reaching the consumer";
-      const line = `JetStream stream ${this.#label} ${kind} '${config.name}' ${problem}`;
-      this.#fail(error, `${error.message}: responses on "$JS.FC.>" do not reach the origin`, line);
-      return;
-    }
     this.#enter("retrying");
     if (end === "gap" || end === "missedStart") {
       // A wildcard subscriber makes the origin deliver before this server has subscribed.
@@ -317,28 +376,19 @@ export class Follower {
   }
 
   #timeout(): void {
-    const now = this.#target.host.now();
-    const isUnanswered = this.state === "requesting";
-    if (this.state === "active") {
-      const heardAt = this.heardAt ?? 0;
-      if (heardAt > this.#checkedAt) {
-        this.#checkedAt = heardAt;
-        this.#timer.set(heardAt + this.#maxSilence - now);
-        return;
-      }
-      // After a reconnect the timer fires early, which says nothing about the deliver subject.
-      if (this.#session?.isSilent === true && now - heardAt >= this.#maxSilence)
-        this.#noteSilence();
-      else this.#noteError("the origin stopped sending heartbeats");
-    } else if (isUnanswered) {
+    const heardAt = this.heardAt ?? 0;
+    if (this.state === "requesting") {
       this.#failures++;
       this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"`);
-    }
-    this.#request();
-    if (isUnanswered && this.state === "requesting") this.#startProbe();
+      if (this.#reply !== null) this.#listenMeanwhile();
+      this.#askForEcho();
+    } else if (this.state !== "active") this.#request();
+    else if (heardAt > this.#checkedAt) {
+      this.#checkedAt = heardAt;
+      this.#timer.set(heardAt + this.#maxSilence - this.#target.host.now());
+    } else this.#askForEcho();
   }
 
-  /** A slow link has the same symptom as a blocked subject, so this changes no state. */
   #noteSilence(): void {
     const { kind, config } = this.origin;
     const subject = config.consumer?.deliver_subject ?? this.origin.deliverSubject(">");
@@ -353,15 +403,20 @@ export class Follower {
   }
 
   /**
+   * The origin deletes a new consumer that has no listener for 10 s, and its response may take longer.
+   *
    * A named consumer that does not exist answers no request. Anything on its deliver subject shows
-   * that it exists now, so the request is repeated without waiting for the timeout.
+   * that it exists now, so it is asked without waiting for the timeout.
    */
-  #startProbe(): void {
-    const { bus, host } = this.#target;
-    const subject = this.origin.config.consumer?.deliver_subject;
-    if (subject === undefined) return;
-    this.#probe = bus.subscribe(utf8ToLatin1(subject), () => {
-      if (host.now() - this.#requestedAt >= MIN_REQUEST_GAP) this.#request();
+  #listenMeanwhile(): void {
+    if (!this.origin.config.consumer) {
+      this.#session ??= this.#open(this.#deliverSubject);
+      return;
+    }
+    let hasAsked = false;
+    this.#probe ??= this.#target.bus.subscribe(this.#deliverSubject, () => {
+      if (!hasAsked) this.#askForEcho();
+      hasAsked = true;
     });
   }
 }

@@ -31,6 +31,8 @@ const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
  */
 export const API_LEVELS = { source: [5, 4, 0], mirror: [4, 0] } as const;
 
+const UNKNOWN_LEVEL = 9999;
+
 export interface ConsumerRequest {
   readonly subject: Latin1;
   readonly reply: Latin1;
@@ -126,6 +128,18 @@ export function consumerRequest(
     body: writeJson({ stream_name: stream, config, action: "" }),
     deliverSubject: utf8ToLatin1(deliverSubject),
   };
+}
+
+/**
+ * A request that every origin refuses, so it changes nothing there. It has the subjects of the real
+ * one, and needs no further permission.
+ */
+export function echoRequest(
+  target: SourcingTarget,
+  origin: Origin,
+  position: Position,
+): ConsumerRequest {
+  return { ...consumerRequest(target, origin, position, UNKNOWN_LEVEL), body: "{}" };
 }
 
 function startOf({ config }: Origin, { seq, since }: Position) {

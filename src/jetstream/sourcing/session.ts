@@ -11,16 +11,20 @@ import type { RemoteConsumer } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
 
 /** `missedStart` is a gap before the first message. An error is the stream's refusal to store. */
-export type SessionEnd = "gap" | "missedStart" | "stalled" | ApiError;
+export type SessionEnd = "gap" | "missedStart" | ApiError;
 
 export interface SessionOwner {
   readonly delivery: DeliveryReader;
   readonly position: Position;
   readonly isMirror: boolean;
+  /** The consumer is the user's, so its successor has the same deliver subject. */
+  readonly isNamed: boolean;
   /** Something arrived. `pending` is null if the message does not tell. */
   heard(pending: number | null): void;
   /** The position is about to change. */
   moving(): void;
+  /** `isStalled` has become true. */
+  stalled(): void;
   ended(end: SessionEnd): void;
 }
 
@@ -54,6 +58,11 @@ export class SourcingSession {
     this.#target = target;
     this.#owner = owner;
     this.#subscription = target.bus.subscribe(subject, (message) => this.#receive(message));
+  }
+
+  /** On a slow line, these heartbeats may have left the origin before the response reached it. */
+  get isStalled(): boolean {
+    return this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS;
   }
 
   start(consumer: RemoteConsumer): void {
@@ -101,7 +110,11 @@ export class SourcingSession {
       }
       position.seq = streamSeq;
       if (owner.isMirror && delivery.pending < CAUGHT_UP) this.#target.mirrorCaughtUp();
-    } else if (!isNext || streamSeq <= this.#countedSeq) return;
+    } else if (!isNext || streamSeq <= this.#countedSeq) {
+      // It has started again, maybe on a new stream, whose messages must not be confirmed.
+      if (owner.isNamed && consumerSeq <= this.#consumerSeq + 1) this.#gap();
+      return;
+    }
     // A durable consumer repeats what was stored but not confirmed. That is only counted.
     this.#consumerSeq = consumerSeq;
     this.#countedSeq = streamSeq;
@@ -128,6 +141,7 @@ export class SourcingSession {
 
   #control(message: Inbound): void {
     if (message.replyEnd > message.replyStart) {
+      this.#stalledHeartbeats = 0;
       this.#owner.heard(null);
       this.#confirm(replyOf(message));
       return;
@@ -135,11 +149,11 @@ export class SourcingSession {
     const header = headerOf(message);
     const delivered = Number(getHeader(header, "Nats-Last-Consumer") ?? 0);
     const stalled = getHeader(header, "Nats-Consumer-Stalled");
-    this.#owner.heard(null);
+    if (stalled === undefined || !this.isStalled) this.#owner.heard(null);
     if (delivered > 0 && delivered !== this.#consumerSeq) this.#gap();
     else if (stalled === undefined) this.#stalledHeartbeats = 0;
-    else if (this.#unsentResponses > 0) return;
-    else if (++this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS) this.#owner.ended("stalled");
+    else if (this.#unsentResponses > 0 || this.isStalled) return;
+    else if (++this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS) this.#owner.stalled();
     else this.#confirm(stalled);
   }
 

@@ -16,10 +16,12 @@ function connect(origin: Harness, target: Harness, isLost: () => boolean): () =>
     origin.bus().listen(subject, (message) => isLost() || target.bus().route(message, subject));
   let deliveries = toTarget("none");
   const request = (message: Routed): void => {
+    const { config } = JSON.parse(message.body);
+    if (config === undefined) return toOrigin(message);
     deliveries.close();
     toOrigin(message);
     origin.advance();
-    deliveries = toTarget(JSON.parse(message.body).config.deliver_subject);
+    deliveries = toTarget(config.deliver_subject);
   };
   const fixed = [
     target.bus().listen("$JS.far.API.>", request),

@@ -271,6 +271,25 @@ test("a named consumer that is created late is noticed by its deliveries", () =>
   }
 });
 
+test("a work queue that is created again with its named consumer loses nothing", () => {
+  for (const pause of [3000, 60_000]) {
+    const h = withOrigin({ retention: "workqueue" });
+    const named = { name: "C", deliver_subject: "to" };
+    const config = { ...named, durable_name: "C", ack_policy: "flow_control", max_ack_pending: 2 };
+    h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config });
+    put(h, "a", "b", "c");
+    target(h, { sources: [{ name: "O", consumer: named }] });
+    h.advance(5000);
+    h.api("STREAM.DELETE.O");
+    h.advance(pause);
+    h.addStream({ name: "O", subjects: ["o.>"], retention: "workqueue" });
+    put(h, "d", "e", "f", "g");
+    h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config });
+    h.advance(10_000);
+    equal(bodies(h).join(""), "abcdefg", `after ${pause} ms`);
+  }
+});
+
 test("added sources find their positions in one scan of the stream", (t) => {
   const h = withOrigin();
   put(h, "a", "b", "c", "a", "b");

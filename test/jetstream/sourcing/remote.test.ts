@@ -27,6 +27,16 @@ class Origin {
     return request;
   }
 
+  /** The requests for a consumer, without those for an echo. */
+  get creations(): Received[] {
+    return this.requests.filter(({ body }) => body !== "{}");
+  }
+
+  echo(): void {
+    equal(this.last.body, "{}");
+    this.respond(refusal(10_185));
+  }
+
   get bodies(): string[] {
     return this.h.messages("T").map(({ body }) => body);
   }
@@ -37,9 +47,12 @@ class Origin {
   }
 
   accept(config: Loose = {}): void {
-    this.#deliverSubject = this.last.json.config.deliver_subject;
+    const request = this.creations.at(-1);
+    ok(request !== undefined);
+    this.#deliverSubject = request.json.config.deliver_subject;
     const response = { name: "C", config: { deliver_subject: this.#deliverSubject, ...config } };
-    this.respond(response, { "Nats-Stream-Identity": "identity" });
+    this.h.send(request.reply, JSON.stringify(response), { "Nats-Stream-Identity": "identity" });
+    this.h.advance();
   }
 
   send(body: string, header: string, reply: string): void {
@@ -106,12 +119,49 @@ test("an older origin is asked with a lower level, and then without one", () => 
   equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_025);
 });
 
-test("an unanswered request is repeated, less and less often", () => {
+test("an unanswered request is repeated once an echo arrives, which is asked for less and less often", () => {
   const origin = new Origin();
   origin.h.advance(2000);
   equal(origin.requests.length, 2);
   origin.h.advance(600_000);
   ok(origin.requests.length > 10 && origin.requests.length < 30);
+  equal(origin.creations.length, 1);
+  origin.echo();
+  equal(origin.creations.length, 2);
+});
+
+test("an echo has the request's subject, and a level that no origin has", () => {
+  const origin = new Origin({ filter_subject: "o.a" });
+  origin.h.advance(2000);
+  equal(origin.last.subject, origin.creations[0]?.subject);
+  deepEqual(origin.last.headers, { "Nats-Required-Api-Level": "9999" });
+});
+
+test("a late response counts, and its consumer has a listener meanwhile", () => {
+  const origin = new Origin();
+  const subject = origin.last.json.config.deliver_subject;
+  origin.h.advance(2000);
+  ok(origin.h.bus().hasInterest(subject));
+  origin.h.advance(600_000);
+  origin.accept();
+  origin.echo();
+  origin.deliver(1, 1);
+  deepEqual([origin.bodies, origin.creations.length], [["1"], 1]);
+});
+
+test("a late message keeps its consumer, and the echo behind it means nothing", () => {
+  const origin = new Origin();
+  origin.accept();
+  for (const seq of [1, 2]) {
+    origin.h.advance(600_000);
+    origin.deliver(seq, seq);
+    origin.echo();
+  }
+  deepEqual([origin.bodies, origin.creations.length], [["1", "2"], 1]);
+  deepEqual(
+    origin.h.clock.lines.filter((line) => line.includes("permissions")),
+    [],
+  );
 });
 
 test("the request is repeated as soon as the origin's API can be reached again", () => {
@@ -131,8 +181,22 @@ test("after a link is replaced, a silent consumer is replaced within two seconds
   origin.accept();
   origin.h.advance(3000);
   origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
-  origin.h.advance(1999);
-  equal(origin.requests.length, 2);
+  origin.h.advance(1500);
+  origin.echo();
+  equal(origin.creations.length, 2);
+});
+
+test("a new link ends a consumer without an echo only if the consumer's own link has closed", () => {
+  const origin = new Origin();
+  const bus = origin.h.bus();
+  bus.isLeafLinked = true;
+  origin.accept();
+  for (const creations of [1, 2]) {
+    origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+    origin.h.advance(5000);
+    equal(origin.creations.length, creations);
+    bus.leafLink = {};
+  }
 });
 
 test("heartbeats keep a consumer, and ten seconds of silence end it", () => {
@@ -145,7 +209,8 @@ test("heartbeats keep a consumer, and ten seconds of silence end it", () => {
   origin.h.advance(9000);
   equal(origin.requests.length, 1);
   origin.h.advance(1100);
-  equal(origin.requests.length, 2);
+  origin.echo();
+  equal(origin.creations.length, 2);
 });
 
 const lastError = ({ h }: Origin): string =>
@@ -162,9 +227,10 @@ for (const [kind, deliver, subject] of [
     for (let round = 1; round <= 3; round++) {
       origin.accept();
       origin.h.advance(9999);
-      equal(origin.requests.length, round);
+      equal(origin.requests.length, 2 * round - 1);
       origin.h.advance(1);
-      equal(origin.requests.length, round + 1);
+      origin.echo();
+      equal(origin.creations.length, round + 1);
       ok(lastError(origin).includes(`"${subject}"`));
     }
     equal(warnings().length, 1);
@@ -172,6 +238,7 @@ for (const [kind, deliver, subject] of [
     origin.deliver(1, 1);
     deepEqual(origin.bodies, ["1"]);
     origin.h.advance(10_000);
+    origin.echo();
     match(lastError(origin), /stopped sending heartbeats/);
     equal(warnings().length, 1);
   });
@@ -182,6 +249,7 @@ test("a link that is replaced just after the origin's answer does not blame the 
   origin.accept();
   origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
   origin.h.advance(1999);
+  origin.echo();
   match(lastError(origin), /stopped sending heartbeats/);
 });
 
@@ -254,12 +322,27 @@ test("a work queue's messages are confirmed only after they are synced", () => {
 test("a stalled consumer is answered again, and then reported", () => {
   const origin = new Origin();
   origin.accept();
-  for (let count = 0; count < 3; count++) {
+  for (let count = 0; count < 4; count++) {
     origin.heartbeat("Nats-Consumer-Stalled: $JS.FC.O.C.x");
     origin.h.advance(1000);
   }
+  origin.echo();
   equal(origin.confirmations.length, 2);
   equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_228);
+});
+
+test("heartbeats that left before the flow control response arrived are no stall", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.flowControl("$JS.FC.O.C.x");
+  for (let count = 0; count < 100; count++) {
+    origin.heartbeat("Nats-Consumer-Stalled: $JS.FC.O.C.x");
+    origin.h.advance(100);
+  }
+  origin.deliver(1, 1);
+  origin.echo();
+  deepEqual([origin.bodies, origin.creations.length], [["1"], 1]);
+  equal(origin.h.api("STREAM.INFO.T").sources[0].error, undefined);
 });
 
 test("a changed deliver prefix is used at once, and the source keeps its position", () => {
