@@ -17,15 +17,15 @@ function hub(
   // Each batch has its own link, unless they share one.
   const send = (id: number, flow: number, seq: number, operation = Math.min(seq - 1, 1)): void => {
     bus.leafLink = links[sharesLink ? 0 : id] ??= {};
-    const batchId = isSpool ? `0${id}-Token12345` : `batch${id}`;
+    // A program's ID may look like a spool's, as a process ID and a time do.
+    const batchId = `${isSpool ? "~Token12345." : ""}0${id}-Token12345`;
     h.send("s.a", body, "", `in.${id}.${batchId}.${flow}.fail.${seq}.${operation}.$FI`);
     if (seq === 1) h.advance();
   };
   /** Sends a whole batch with the ID 0, and returns its answers. */
-  const batch = (flow: number, count: number, late: number[] = []) => {
+  const batch = (flow: number, count: number) => {
     const answers = h.subscribe("in.0.>");
     for (let seq = 1; seq < count; seq++) {
-      if (late.includes(seq)) h.advance(1000);
       send(0, flow, seq);
       h.advance();
     }
@@ -54,6 +54,23 @@ test("a batch is answered at least once in 500 messages", () => {
     [0, 500, 1000, 1001],
   );
 });
+
+for (const [sender, isSpool, places] of [
+  ["a spool is answered after a second, although its flow is not complete", true, [0, 3, 5]],
+  ["a program is answered only after whole intervals", false, [0]],
+] as const)
+  test(sender, () => {
+    const { h, send } = hub({}, { canPause: false, isSpool });
+    const answers = h.subscribe("in.0.>");
+    for (let seq = 1; seq <= 6; seq++) {
+      send(0, 64, seq);
+      h.advance(550);
+    }
+    deepEqual(
+      answers.map(({ json }) => json.seq),
+      places,
+    );
+  });
 
 test("configured limits of a stream and of the server apply to fast batches", () => {
   for (const limit of [{ maxBatchesPerStream: 2 }, { maxBatchesTotal: 2 }]) {
@@ -103,22 +120,16 @@ for (const [senders, kind] of [
   ["spools on one link", { canPause: false, sharesLink: true }],
   ["programs on separate links", { canPause: false, isSpool: false }],
 ] as const) {
-  /** The intervals of a batch beside `others`. The line stalls for a second before each of `late`. */
-  const intervals = (others: number, count: number, late: number[] = []) => {
+  const intervals = (others: number, count: number) => {
     const { send, batch } = hub({}, kind);
     for (let id = 1; id <= others; id++) send(id, 46, 1);
-    return batch(46, count, late).flatMap(({ msgs }) => msgs ?? []);
+    return batch(46, count).flatMap(({ msgs }) => msgs ?? []);
   };
 
-  test(`beside 1,100 batches of ${senders}, a batch on a fast line grows to its flow`, () => {
-    deepEqual(intervals(1100, 160), [1, 1, 2, 4, 8, 16, 32, 46, 46, 46]);
-  });
-
-  test(`the batches of ${senders} share 500 messages on a slow line, so its queue stays short`, () => {
-    deepEqual(intervals(49, 62, [20]), [1, 2, 4, 8, 16, 10, 10, 10, 10]);
-    deepEqual(intervals(49, 42, [10]), [1, 2, 4, 8, 10, 10, 10]);
-    deepEqual(intervals(1100, 106, [40, 90]), [1, 1, 2, 4, 8, 16, 32, 16, 16, 8, 8]);
-    deepEqual(intervals(0, 100, [10, 60]), [46, 46, 46]);
+  test(`the batches of ${senders} share 500 messages, so the queue of their line stays short`, () => {
+    deepEqual(intervals(0, 100), [46, 46, 46]);
+    deepEqual(intervals(49, 42), [1, 2, 4, 8, 10, 10, 10]);
+    deepEqual(intervals(1100, 4), [1, 1, 1, 1]);
   });
 }
 
@@ -126,13 +137,12 @@ for (const [sender, canPause] of [
   ["a client", true],
   ["a program behind a link", false],
 ] as const)
-  test(`${sender} shares a slow line with the spools of other links`, () => {
+  test(`${sender} shares 500 messages with the spools of other links`, () => {
     const { h, send } = hub({}, { canPause: false });
     for (let id = 1; id <= 49; id++) send(id, 46, 1);
     Object.assign(h.bus(), { canPause, isLeafLinked: !canPause, leafLink: {} });
     const answers = h.subscribe("own.>");
     for (let seq = 1; seq <= 42; seq++) {
-      if (seq === 10) h.advance(1000);
       h.send("s.a", "1", "", `own.batch.46.fail.${seq}.${Math.min(seq - 1, 1)}.$FI`);
       h.advance();
     }
@@ -162,7 +172,7 @@ test("abandoned batches hold the shares of their link for only 10 s", () => {
   const { h, send, batch } = hub({}, { canPause: false, sharesLink: true });
   for (let id = 1; id <= 50; id++) send(id, 46, 1);
   h.advance(10_100);
-  const intervals = batch(46, 70, [2, 4, 8, 16, 32]).flatMap(({ msgs }) => msgs ?? []);
+  const intervals = batch(46, 70).flatMap(({ msgs }) => msgs ?? []);
   deepEqual(intervals, [1, 2, 4, 8, 16, 32, 46]);
 });
 
