@@ -105,6 +105,21 @@ test("a slow client whose feed is full gets no repeat and causes no warning", as
   deepEqual([repeatsOf(inOrder), repeatsOf(busy), site.logged(WARNING)], [[], [], []]);
 });
 
+test("a pause with a full feed does not repeat the backlog of a client with two queues", async (t) => {
+  const site = await MqttSite.start(t, [], "", GENERATED);
+  const worker = await site.worker("hub", "job", 45 * SECOND);
+  await site.publish(1);
+  worker.pace = SECOND;
+  await site.publish(50);
+  worker.pace = Infinity;
+  const [urgent = 0] = await site.publish(1);
+  worker.acknowledge(urgent);
+  worker.pace = SECOND;
+  await site.publish(1400);
+  await run(2 * MINUTE);
+  deepEqual(repeatsOf(worker), [1]);
+});
+
 test("an MQTT 3 client that also skips the repeat gets further ones, and the log names it once", async (t) => {
   const site = await MqttSite.start(t, [], WINDOW, GENERATED);
   const worker = await site.worker("hub", "job", 0, SESSION);

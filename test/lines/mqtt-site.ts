@@ -150,6 +150,11 @@ export class Worker {
     this.#request(0xa2, mqtt.field(filter));
   }
 
+  /** Acknowledges a job out of turn. Its packet identifier is its sequence. */
+  acknowledge(job: number): void {
+    this.#client.send(mqtt.packet(0x40, mqtt.u16(job)));
+  }
+
   leave(): void {
     this.#hasLeft = true;
     this.#client.drop();

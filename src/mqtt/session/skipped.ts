@@ -17,6 +17,9 @@ import type { Outgoing } from "./outgoing.ts";
 
 type Client = Recipient & { readonly clientId: Latin1 };
 
+/** The share of `ack_wait` in which a client that had only paused can acknowledge its next message. */
+const NEXT_WAIT = 1 / 15;
+
 export class SkippedMessages {
   readonly #context: Context;
   readonly #client: Client;
@@ -53,7 +56,7 @@ export class SkippedMessages {
 
   #dueAt(oldest: Receipt): Millis {
     const isNextBlocker = oldest.seq < this.#skippedBefore && oldest !== this.#blocker;
-    return this.#changedAt + (isNextBlocker ? 0 : this.#context.host.settings.ackWait);
+    return this.#changedAt + this.#context.host.settings.ackWait * (isNextBlocker ? NEXT_WAIT : 1);
   }
 
   #check(): void {
