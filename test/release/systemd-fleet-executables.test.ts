@@ -48,7 +48,8 @@ async function addSensorPorts(): Promise<string[]> {
     /^mosquitto_pub -h 192[^`]*/m,
   ].map((one) => one.exec(guide)?.[0]);
   const file = join(hub.root, "home/office/acme/device-ports.conf");
-  writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, ports));
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, ports + users));
+  // This fleet's only device gets the ports, so a push may bring it users.
   appendFileSync(join(hub.root, "home/office/acme/device.conf"), users);
   equal(sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/mqtt-ports.md"))?.[0] ?? ""), 0);
   copyFileSync(join(device.root, "sensors.pem"), join(clone.root, "sensors.pem"));
