@@ -50,6 +50,7 @@ function startFile(t: TestContext, text: string, options: StartOptions = {}) {
 
 test("the manual's three ports are one broker, with the same permissions", async (t) => {
   const text = blockOf(/no_auth_user/)
+    .replace("127.0.0.1:4222", "127.0.0.1:-1")
     .replace("127.0.0.1:1883", at(FIRST))
     .replace("192.168.7.1:1883", at(PLAIN))
     .replace("0.0.0.0:8883", at(SECURE))
