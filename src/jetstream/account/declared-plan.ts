@@ -128,6 +128,9 @@ function changeFor(account: JetStreamAccount, { config, settings }: Declaration)
     ...old,
     ...Object.fromEntries(changed.map(({ member }) => [member, given[member]])),
   };
+  // A window that a short `max_age` has cut grows with it. Otherwise a program could not create the same stream.
+  if (old.max_age > 0 && old.duplicate_window === old.max_age)
+    next.duplicate_window = Math.max(old.duplicate_window, checked(given).duplicate_window);
   if (next.max_age > 0) next.duplicate_window = Math.min(next.duplicate_window, next.max_age);
   const differences = changed.map(textOf);
   return { config: checked(next), old, differences, mayLose: lowered.length > 0 };

@@ -154,6 +154,22 @@ test("a bucket's history and ttl are limits too, also while it is empty", async 
   deepEqual([await site.messages("KV_state"), (await site.config("KV_state")).max_msgs], [2, 50]);
 });
 
+test("the duplicate window grows with a short max_age, unless it was set to another value", async (t) => {
+  const lines = (age: string) =>
+    `${streams(log(`max_age: ${age}`))}, buckets: [{ name: state, ttl: ${age} }]`;
+  const site = await DeclaredSite.start(t, lines("30s"));
+  const windowsAt = async (age: string) => {
+    deepEqual(await site.edit(lines(age)), {});
+    const configs = await Promise.all(["LOG", "KV_state"].map((name) => site.config(name)));
+    return configs.map(({ duplicate_window }) => duplicate_window);
+  };
+  deepEqual(await windowsAt("1m"), [60e9, 60e9]);
+  deepEqual(await windowsAt("1h"), [120e9, 120e9]);
+  await site.update("LOG", { duplicate_window: HOUR });
+  await site.update("KV_state", { duplicate_window: 10e9 });
+  deepEqual(await windowsAt("0"), [HOUR, 10e9]);
+});
+
 test("a conflict with the store changes nothing, and stops nothing else", async (t) => {
   const site = await DeclaredSite.start(t, "max_file_store: 1MB");
   const names = ["A", "B", "C", "D", "E", "F"];
