@@ -32,7 +32,7 @@ import {
 import { effort } from "../../contract/effort.ts";
 import { GATEWAY_REPLIES } from "../../subject/gateway-reply.ts";
 import type { GatewayInterest } from "./gateway-interest.ts";
-import { FEW_ENTRIES, IsolatedInterest } from "./isolated-interest.ts";
+import { FEW_ENTRIES, IsolatedInterest, SlotsByAllowList } from "./isolated-interest.ts";
 import { parseRule } from "../link/permissions.ts";
 
 const STEPS_A_KEY = 32;
@@ -126,6 +126,8 @@ export class InterestTable {
   #unnoted: Iterator<InterestEntry> | null = null;
   /** By slot, what each isolated link with an allow list knows, while that is little. Its slot needs no sweep. */
   readonly #fewKnown = new Map<number, Set<InterestEntry>>();
+  /** The slots that are not in `#unisolated`. Null until the first one. */
+  #isolated: SlotsByAllowList | null = null;
   /** The interest of the spools of uplinks (`up`) and of other links. Null without spools. */
   #spooled: Readonly<Record<"up" | "down", KeyedSums<InterestEntry>>> | null = null;
   /** The entry of `withhold`. Any change of its counts may change what some link must know. */
@@ -296,7 +298,14 @@ export class InterestTable {
       this.#forIsolated ??= new IsolatedInterest();
       if (leaf.receiveFilter?.hasAllow === true) this.#fewKnown.set(free, new Set());
     } else this.#unisolated.add(free);
+    this.#startWalk(leaf);
+  }
+
+  #startWalk(leaf: LeafState): void {
     leaf.unannounced = this.#entriesFor(leaf);
+    if (this.#unisolated.has(leaf.slot)) return;
+    const allow = (leaf.receiveFilter?.rules.allow ?? []).map((rule) => parseRule(rule).subject);
+    (this.#isolated ??= new SlotsByAllowList()).set(leaf.slot, allow);
   }
 
   /** Iterates over the entries that may concern a link, after counting those of cluster members. */
@@ -357,7 +366,7 @@ export class InterestTable {
   reconsider({ leaf }: Link): void {
     if (leaf === null || leaf.slot < 0) return;
     leaf.isReannouncing ||= leaf.unannounced === null;
-    leaf.unannounced = this.#entriesFor(leaf);
+    this.#startWalk(leaf);
   }
 
   /** Announces up to `limit` more keys to a link. Changes in the meantime go through `announce`. */
@@ -385,6 +394,7 @@ export class InterestTable {
     const slot = link.leaf?.slot ?? -1;
     if (slot < 0 || this.#slots[slot] !== link) return null;
     this.#slots[slot] = null;
+    this.#isolated?.set(slot, null);
     while (this.#slots.length > 0 && this.#slots.at(-1) === null) this.#slots.pop();
     if (link.leaf !== null) {
       this.mayEcho ||= link.leaf.solicited;
@@ -437,12 +447,17 @@ export class InterestTable {
         for (const slot of slotsOf(entry.announced))
           this.#announceAt(slot, entry, announce, failed);
       } else if (this.#forIsolated === null || this.#noteForIsolated(entry)) {
-        for (let slot = 0; slot < this.#slots.length; slot++)
-          this.#announceAt(slot, entry, announce, failed);
+        for (const slot of this.#slotsFor(entry)) this.#announceAt(slot, entry, announce, failed);
       } else for (const slot of this.#unisolated) this.#announceAt(slot, entry, announce, failed);
       this.#dropIfEmpty(entry);
     }
     dirty.length = 0;
+  }
+
+  /** The slots that know the entry or may have to. Loop detection and gateways ignore permissions. */
+  #slotsFor({ subject, isLds, announced }: InterestEntry): Iterable<number> {
+    if (this.#isolated === null || isLds || subject === GATEWAY_REPLIES) return this.#slots.keys();
+    return [...this.#unisolated, ...slotsOf(announced), ...this.#isolated.overlapping(subject)];
   }
 
   /** The weight that the link should know for a key; 0 if none. */

@@ -62,6 +62,29 @@ export class IsolatedInterest<Entry extends { readonly subject: Latin1 }> {
   }
 }
 
+/**
+ * The slots of leaf links by their allow lists. A cluster announces a few subjects for each device
+ * whenever a consumer starts, and each of those concerns only one link.
+ */
+export class SlotsByAllowList {
+  readonly #index = new Sublist<number>();
+  readonly #keys = new Map<number, readonly Latin1[]>();
+
+  /** An empty list allows every subject. Null removes the slot. */
+  set(slot: number, allow: readonly Latin1[] | null): void {
+    for (const key of this.#keys.get(slot) ?? []) this.#index.remove(key, slot);
+    if (allow === null) return void this.#keys.delete(slot);
+    const keys = [...new Set((allow.length > 0 ? allow : [">" as Latin1]).map(indexKey))];
+    for (const key of keys) this.#index.insert(key, slot);
+    this.#keys.set(slot, keys);
+  }
+
+  /** At least the slots whose list overlaps the subject, some of them repeatedly. */
+  overlapping(subject: Latin1): number[] {
+    return [...this.#index.overlapping(indexKey(subject))].filter((slot) => slot !== null);
+  }
+}
+
 /** Returns false once the search has cost as much as a visit of all entries, as wide patterns do. */
 function* search<Entry>(
   index: Sublist<Entry>,
