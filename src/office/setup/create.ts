@@ -17,8 +17,8 @@ import {
   OFFICE_CREDS,
   OFFICE_USER,
 } from "./office.ts";
-import { type CreateFlags, hubUrls, isCluster, type Plan, planOf } from "./plan.ts";
-import { deviceConf } from "./templates.ts";
+import { type CreateFlags, deviceUrls, isCluster, machinesOf, type Plan, planOf } from "./plan.ts";
+import { deviceConf, frontConf } from "./templates.ts";
 
 const GITIGNORE = ".gitignore";
 const SECRETS = ["*key.pem", "*.key", "*.creds", "*.tar", "*.part"];
@@ -58,6 +58,7 @@ export function createFleet(
     const forDevices = deviceConfOf(folder, ensureConfigKey(keyFile).publicKey);
     const needsPush = config !== undefined && !folder.isGenerated("device.conf", forDevices);
     writeHubConf(folder, flags.update === true, office.warn);
+    if (folder.record.fronts) folder.offer("front.conf", frontConf(folder.record), office.warn);
     const archives = hubArchives(folder, account, files);
     const { refusals, warnings } = checkArchives(folder, archives, forDevices, office.examine);
     for (const warning of warnings) office.warn(warning);
@@ -72,7 +73,7 @@ export function createFleet(
       isNew: packed === 0,
       expires,
       secretFolders: [resolve(dir), ...account.folders],
-      archives: record.hubs.map((hub) => archiveOf(folder, hub)),
+      archives: machinesOf(record).map((hub) => archiveOf(folder, hub)),
       needsPush,
     };
   });
@@ -148,8 +149,8 @@ function checkNothingIsLost(office: Office, folder: FleetFolder): void {
 }
 
 function warnOfFormerUrls(before: Plan, now: Plan, warn: Warn): void {
-  const current = hubUrls(now, now.ports.leafPort);
-  const formerUrls = hubUrls(before, before.ports.leafPort).filter((url) => !current.includes(url));
+  const current = deviceUrls(now);
+  const formerUrls = deviceUrls(before).filter((url) => !current.includes(url));
   if (formerUrls.length > 0)
     warn(
       `Installed devices dial ${formerUrls.join(", ")}. Forward that to the hub before you install it, until "frond fleet" shows the new address for every device`,

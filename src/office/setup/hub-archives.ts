@@ -23,8 +23,9 @@ import { hasPrivilegedPort } from "./install/listeners.ts";
 import { ACCOUNTS } from "./install/revocations.ts";
 import type { FleetAccount } from "./office.ts";
 import { loadPacked, unpackedWarnings } from "./packed-config.ts";
-import { type Hub, hubName, isCluster } from "./plan.ts";
+import { type Hub, hubName, isCluster, machinesOf, type Plan } from "./plan.ts";
 import {
+  confOf,
   devicePortsConf,
   deviceServerConf,
   hubServerConf,
@@ -42,6 +43,9 @@ export interface HubArchive {
 export const archiveOf = (folder: FleetFolder, { host }: Hub): string =>
   folder.path(`hubs/${process.platform === "win32" ? host.replaceAll(":", "-") : host}.tar`);
 
+const kindOf = (plan: Plan, { isFront }: Hub): "member" | "hub" =>
+  isCluster(plan) && !isFront ? "member" : "hub";
+
 const accountsFile = (account: FleetAccount): Files => ({
   [ACCOUNTS]: `${account.configText()}\n`,
 });
@@ -53,22 +57,20 @@ export function hubArchives(
   certificates: Files,
 ): HubArchive[] {
   const { record } = folder;
-  const kind = isCluster(record) ? "member" : "hub";
-  const shared = folder.read("hub.conf");
   const former = record.formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
   const moved = former.filter((hub) => record.hubs.some(({ member }) => member === hub.member));
-  return [...record.hubs, ...moved].map((hub) => {
+  return [...machinesOf(record), ...moved].map((hub) => {
+    const [kind, source] = [kindOf(record, hub), folder.path(confOf(hub))];
+    const shared = folder.read(confOf(hub));
     const files = {
       [SERVER_CONF]: hubServerConf(record, hub, shared),
       ...accountsFile(account),
       ...certificates,
     };
-    const loaded = loadPacked(kind, files, {
-      [SERVER_CONF]: [folder.path("hub.conf"), shared],
-    });
-    if (kind === "member" && loaded.options.cluster === null)
+    const loaded = loadPacked(kind, files, { [SERVER_CONF]: [source, shared] });
+    if (isCluster(record) && loaded.options.cluster === null)
       throw new SetupError(
-        `${folder.path("hub.conf")} has no cluster block, so its machines would be separate hubs`,
+        `${source} has no cluster block, so its machines would be separate hubs`,
       );
     const unit =
       NATS_SERVER_UNIT + (hasPrivilegedPort(loaded.options) ? `\n${PRIVILEGED_PORTS}` : "");
@@ -85,7 +87,7 @@ export function checkArchives(
 ): Verdict {
   const { record } = folder;
   const device = deviceOf(folder, generated);
-  const current = archives.filter(({ hub }) => record.hubs.includes(hub));
+  const current = archives.filter(({ hub }) => machinesOf(record).includes(hub));
   const verdicts = [
     ...current.map(({ hub, loaded }) => checkHub(record, hub, loaded.options, device.options)),
     ...current.map(checkFiles),
@@ -147,15 +149,10 @@ export async function packHubs(
   const { record } = folder;
   folder.update({ accountDate: account.issuedAt });
   makeFoldersDurably(folder.path("hubs"));
-  const about = {
-    kind: isCluster(record) ? "member" : "hub",
-    fleet: record.name,
-    account: account.key,
-    packed: folder.nextDate(),
-  } as const;
+  const about = { fleet: record.name, account: account.key, packed: folder.nextDate() };
   for (const { hub, files } of archives)
     await writeArchive(archiveOf(folder, hub), {
-      manifest: { ...about, name: hubName(record, hub) },
+      manifest: { kind: kindOf(record, hub), ...about, name: hubName(record, hub) },
       files,
     });
   for (const hub of record.formerHubs)
@@ -168,7 +165,7 @@ export async function packHubs(
  * packed or delays a revocation. Resolves with the fault of each archive that it could not change.
  */
 export async function packAccounts(folder: FleetFolder, account: FleetAccount): Promise<string[]> {
-  const { hubs, formerHubs } = folder.record;
+  const [hubs, { formerHubs }] = [machinesOf(folder.record), folder.record];
   const former = formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
   const faults: string[] = [];
   folder.update({ accountDate: account.issuedAt });

@@ -42,8 +42,10 @@ export function checkHub(
   device: Options,
 ): Verdict {
   const remote = device.leafnodes.remotes.find(({ fleet }) => fleet);
-  const ofLink = remote?.urls.flatMap((url) => urlDoubts(record, hub, options, remote, url)) ?? [];
-  const missing = missingServices(record, options);
+  const urls = takesLinks(record, hub) ? remote?.urls : [];
+  const ofLink =
+    (remote && urls?.flatMap((url) => urlDoubts(record, hub, options, remote, url))) ?? [];
+  const missing = missingServices(record, hub, options);
   const { leafnodes, gateway, cluster } = options;
   const members = isCluster(record) ? record.hubs.length : -1;
   // Another server may store the streams, or accept the devices.
@@ -83,15 +85,21 @@ function faults({ account = "" }: FleetRecord, options: Options): string[] {
   ]);
 }
 
-function missingServices({ ports }: FleetRecord, { jetstream, leafnodes }: Options): string[] {
+const takesLinks = ({ fronts }: FleetRecord, { isFront }: Hub): boolean =>
+  fronts === undefined || isFront === true;
+
+function missingServices(record: FleetRecord, hub: Hub, options: Options): string[] {
+  const [{ ports }, { jetstream, leafnodes }] = [record, options];
   const size = jetstream.maxFileStore ?? -1;
   return texts([
     !jetstream.enabled &&
+      !hub.isFront &&
       "JetStream is off, so the hub can store no reading. Add jetstream { domain: hub }",
     size >= 0 &&
       size < SMALLEST &&
       `max_file_store is ${size} bytes, which is too small for the fleet's streams`,
     leafnodes.port === 0 &&
+      takesLinks(record, hub) &&
       `the hub has no port for devices. Add leafnodes { port: ${ports.leafPort} }`,
   ]);
 }

@@ -20,7 +20,7 @@ import {
   type ReplaceKeys,
   type Users,
 } from "./office.ts";
-import { clusterName, hubName, isCluster, type Plan } from "./plan.ts";
+import { clusterName, hubName, isCluster, machinesOf, type Plan } from "./plan.ts";
 import { ensureReadings } from "./readings-stream.ts";
 import { checkIssuable } from "./serials.ts";
 
@@ -91,7 +91,7 @@ function checkDeviceNames(office: Office, plan: Plan, names: readonly string[]):
   const reserved = new Set([
     OFFICE_USER,
     clusterName(plan),
-    ...plan.hubs.map((hub) => hubName(plan, hub)),
+    ...machinesOf(plan).map((hub) => hubName(plan, hub)),
   ]);
   for (const name of names) {
     // A spool marks its reply subjects with "~".

@@ -8,6 +8,7 @@ import { flagOf, PORT_NAMES, PORTS, type Ports } from "./ports.ts";
 
 export interface CreateFlags extends Partial<Ports> {
   readonly hub?: readonly string[];
+  readonly front?: readonly string[];
   readonly alias?: readonly string[];
   readonly subjects?: readonly string[];
   readonly authority?: number;
@@ -19,6 +20,7 @@ export interface Hub {
   readonly host: string;
   /** Counts from 1. It is part of the server's name, which a cluster's member must keep when it moves. */
   readonly member: number;
+  readonly isFront?: true;
 }
 
 export interface Plan {
@@ -26,6 +28,8 @@ export interface Plan {
   readonly name: string;
   readonly hubs: readonly Hub[];
   readonly formerHubs: readonly Hub[];
+  /** Frond members of the cluster, which have no streams and take the devices' links. */
+  readonly fronts?: readonly Hub[];
   /** Every name that the hub has had, because a sleeping device may still dial it. */
   readonly certificateNames: readonly string[];
   readonly ports: Ports;
@@ -36,12 +40,18 @@ export interface Plan {
 
 export const isCluster = ({ hubs }: Plan): boolean => hubs.length > 1;
 
-export const hubName = ({ name }: Plan, { member }: Hub): string => `${name}-hub-${member}`;
+export const hubName = ({ name }: Plan, { member, isFront }: Hub): string =>
+  `${name}-${isFront ? "front" : "hub"}-${member}`;
+
+export const machinesOf = ({ hubs, fronts = [] }: Plan): Hub[] => [...hubs, ...fronts];
 
 export const clusterName = ({ name }: Plan): string => `${name}-hub`;
 
-export const hubUrls = ({ hubs }: Plan, port: number): string[] =>
+export const hubUrls = ({ hubs }: Pick<Plan, "hubs">, port: number): string[] =>
   hubs.map(({ host }) => `tls://${joinHostPort(host, port)}`);
+
+export const deviceUrls = ({ hubs, fronts = hubs, ports }: Plan): string[] =>
+  hubUrls({ hubs: fronts }, ports.leafPort);
 
 export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
   if (
@@ -57,7 +67,10 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
     throw new SetupError(
       "a new fleet needs --hub HOST: the name or IP address at which devices reach the hub",
     );
-  const hosts = hubs.map(({ host }) => host);
+  const fronts = flags.front ? frontsOf(hostsOf("--front", flags.front)) : before?.fronts;
+  const hosts = [...hubs, ...(fronts ?? [])].map(({ host }) => host);
+  if (fronts && (hubs.length === 1 || new Set(hosts).size < hosts.length))
+    throw new SetupError("--front needs a cluster of three --hub, and a machine for each name");
   const aliases = hostsOf("--alias", flags.alias ?? []);
   const current = before?.authority ?? 1;
   const { authority = current } = flags;
@@ -68,6 +81,7 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
   return {
     name,
     hubs,
+    ...(fronts && { fronts }),
     formerHubs: [...(before?.formerHubs ?? []), ...(before?.hubs ?? [])].filter(
       ({ host }) => !hosts.includes(host),
     ),
@@ -77,6 +91,9 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
     authority,
   };
 }
+
+const frontsOf = (hosts: readonly string[]): Hub[] =>
+  hosts.map((host, i) => ({ host, member: i + 1, isFront: true }));
 
 /** A known host keeps its member, and new hosts take the remaining members in order. */
 function hubsOf(hosts: readonly string[], before?: Plan): Hub[] {

@@ -2,7 +2,15 @@
 import { isIP } from "node:net";
 import { FLEET_CONFINE } from "../../config/frond-settings.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import { clusterName, type Hub, hubName, hubUrls, isCluster, type Plan } from "./plan.ts";
+import {
+  clusterName,
+  deviceUrls,
+  type Hub,
+  hubName,
+  hubUrls,
+  isCluster,
+  type Plan,
+} from "./plan.ts";
 
 const quote = (text: string): string => JSON.stringify(text);
 
@@ -13,6 +21,8 @@ const CERTIFICATE = 'cert_file: "hub.pem", key_file: "hub-key.pem"';
 export const JETSTREAM = `# A power cut loses at most the messages of this interval.
 jetstream { domain: hub, sync_interval: 5s }`;
 export const JETSTREAM_OF_OLD_CLUSTER = "jetstream { domain: hub }";
+const JETSTREAM_BEHIND_FRONTS = `# A power cut loses at most the messages of this interval. Each returning device opens a batch.
+jetstream { domain: hub, sync_interval: 5s, limits { batch { max_inflight_per_stream: 50000 } } }`;
 
 /** The lines of each key in `server_metadata`. */
 export const FROND_SETTINGS = {
@@ -41,12 +51,12 @@ ${Object.values(FROND_SETTINGS).join("")}}
 
 /** Without `hasSettings`, the text is that of 0.6.0. */
 export function hubConf(plan: Plan, hasSettings = true): string {
-  const { port, leafPort, monitorPort } = plan.ports;
-  const jetstream = isCluster(plan) && !hasSettings ? JETSTREAM_OF_OLD_CLUSTER : JETSTREAM;
+  const { port, monitorPort } = plan.ports;
+  const usual = isCluster(plan) && !hasSettings ? JETSTREAM_OF_OLD_CLUSTER : JETSTREAM;
   return `# The hub. After an edit, repeat "frond fleet create", and install the new archives.
 include "accounts.conf"
 store_dir: "data"
-${jetstream}
+${plan.fronts ? JETSTREAM_BEHIND_FRONTS : usual}
 
 # For the office. The monitoring port has no login, so it stays on this machine.
 host: $INTERFACE
@@ -54,7 +64,26 @@ port: ${port}
 client_advertise: $CLIENT_ADDRESS
 tls { ${CERTIFICATE}, timeout: 10 }
 http: ${isCluster(plan) ? "$MONITOR_ADDRESS" : `"127.0.0.1:${monitorPort}"`}
+${plan.fronts ? "" : leafBlock(plan)}${isCluster(plan) ? clusterBlock(plan) : hasSettings ? frondBlock() : ""}`;
+}
 
+export const frontConf = (plan: Plan): string =>
+  `# A front. After an edit, repeat "frond fleet create", and install the new archives.
+include "accounts.conf"
+store_dir: "data"
+
+# The office connects to the members.
+host: $INTERFACE
+port: ${plan.ports.port}
+client_advertise: $CLIENT_ADDRESS
+tls { ${CERTIFICATE}, timeout: 10 }
+http: $MONITOR_ADDRESS
+${leafBlock(plan)}${clusterBlock(plan)}
+server_metadata {
+${FROND_SETTINGS["frond.confine"]}${FROND_SETTINGS["frond.save_revocations"]}}
+`;
+
+const leafBlock = ({ ports: { leafPort } }: Plan): string => `
 # For the devices. The default timeouts of 2 s are too short for a mobile or satellite link.
 leafnodes {
   host: $INTERFACE
@@ -67,8 +96,7 @@ leafnodes {
   # On a slow link, the default chooses a level that costs much more CPU time.
   compression: s2_fast
 }
-${isCluster(plan) ? clusterBlock(plan) : hasSettings ? frondBlock() : ""}`;
-}
+`;
 
 const clusterBlock = (plan: Plan): string => `
 # For the members. A certificate from ca.pem is their login, and gives access to every account.
@@ -82,6 +110,8 @@ cluster {
   routes: ${list(hubUrls(plan, plan.ports.clusterPort))}
 }
 `;
+
+export const confOf = ({ isFront }: Hub): string => (isFront ? "front.conf" : "hub.conf");
 
 /** One machine's `server.conf`: its own values, followed by the fleet's `hub.conf`. */
 export function hubServerConf(plan: Plan, hub: Hub, shared: string): string {
@@ -100,7 +130,7 @@ export function hubServerConf(plan: Plan, hub: Hub, shared: string): string {
   const lines = Object.entries(variables)
     .filter(([name]) => new RegExp(`^(?!\\s*//)[^#\\n]*\\$${name}\\b`, "m").test(shared))
     .map(([name, value]) => `${name}: ${quote(value)}\n`);
-  return `${heading(plan, hubName(plan, hub), "hub.conf")}${lines.join("")}\n${shared}`;
+  return `${heading(plan, hubName(plan, hub), confOf(hub))}${lines.join("")}\n${shared}`;
 }
 
 /** One device's `server.conf`: its name, followed by the fleet's `device-ports.conf`. */
@@ -144,7 +174,7 @@ export const deviceConf = (
   `# The same file for all devices. After an edit, send it with "frond fleet push".
 leafnodes {
   remotes = [{
-    urls: ${list(hubUrls(plan, plan.ports.leafPort))}
+    urls: ${list(deviceUrls(plan))}
     tls { ca_file: ${quote(authorityFile)} }
     credentials: "device.creds"
     # The hub sends this device nothing about the others.

@@ -97,6 +97,7 @@ function addCreate(fleet: Command): void {
     .description("Create a fleet's keys and files, and an archive for each hub machine")
     .argument("<dir>", "A folder for them, which gives the fleet its name")
     .option("--hub <host...>", "The hub's host name or IP address; three make a cluster")
+    .option("--front <host...>", "Frond servers that take the devices' links for a cluster")
     .option("--alias <host>", "A further name in the hub's certificate; can be repeated", repeated)
     .option(
       "--subjects <subject...>",

@@ -42,6 +42,11 @@ function printInstallStep(dir: string, { record, archives: paths }: CreateReport
   }
   const commands = paths.map((path) => `sudo frond fleet install ${shellWord(basename(path))}`);
   const open = `port ${ports.leafPort} to the devices and ${ports.port} to the office`;
+  if (record.fronts)
+    return printStep(
+      `Next, copy each archive in ${join(dir, "hubs")} to its machine. The members need nats-server, and the fronts Frond. Open the fronts' port ${ports.leafPort} to the devices, the members' ${ports.port} to the office, and ${ports.clusterPort} of all to each other. Run there:`,
+      ...commands,
+    );
   if (!isCluster(record))
     return printStep(
       `Next, copy ${paths.join("")} to the hub, open its ${open}, and run there:`,

@@ -8,7 +8,7 @@ import { DEVICE_CREDS, READER_CREDS, readArchive } from "../../../../../office/s
 import { FleetFolder, withLock } from "../../../../../office/setup/folder.ts";
 import { archiveOf, packAccounts } from "../../../../../office/setup/hub-archives.ts";
 import { OFFICE_CREDS, OFFICE_USER } from "../../../../../office/setup/office.ts";
-import { isCluster } from "../../../../../office/setup/plan.ts";
+import { isCluster, machinesOf } from "../../../../../office/setup/plan.ts";
 import { CliError } from "../../../errors.ts";
 import type { Globals } from "../../../globals.ts";
 import { outLine, warn } from "../../../text/output.ts";
@@ -147,7 +147,7 @@ function printRemainingStep(
   if (users.length > 0)
     outLine(`Saved the revocation of ${namesOf(users)} in the key store. Back up the key store.`);
   if (lacksArchives) printStep("First write the hub's archives:", createCommand(folder));
-  const paths = record.hubs.map((hub) => archiveOf(folder, hub));
+  const paths = machinesOf(record).map((hub) => archiveOf(folder, hub));
   if (record.hubs.every(({ host }) => isLocal(host)))
     printStep(
       "To finish, install the hub's archive, and reload the hub with the signal HUP:",
