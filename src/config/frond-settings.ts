@@ -25,6 +25,8 @@ export interface FrondSettings {
   readonly confine: readonly string[];
   /** Whether a memory resolver keeps the users' revocations of pushed JWTs in `store_dir`. */
   readonly saveRevocations: boolean;
+  /** Whether the server refuses leaf nodes while it has no route to a JetStream member. See `isFront`. */
+  readonly front: boolean;
 }
 
 /** What the manual says about a key. The values are written as in a file, without their quotes. */
@@ -47,6 +49,9 @@ const MAX_SYNC_DELAY: Millis = 1000;
 
 /** The value of `frond.confine` that covers all subjects of a generated fleet's devices. */
 export const FLEET_CONFINE = "telemetry.*.> fleet.status.* fleet.result.*.>";
+
+/** The key that makes a server a front. Other servers and tools find it in the server's metadata. */
+export const FRONT = "frond.front";
 
 const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> } = {
   sync: {
@@ -112,6 +117,15 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     expected: '"true" or "false"',
     parse: parseFlag,
   },
+  front: {
+    key: FRONT,
+    description:
+      "For a cluster member without JetStream that takes a fleet's devices. After 30 s without a route to a JetStream member, it closes its incoming leaf links, refuses new ones and fails `/healthz`, until [such a route is up](monitoring.md#a-front-without-its-cluster). A server with JetStream ignores the key.",
+    default: "false",
+    example: "true",
+    expected: '"true" or "false"',
+    parse: parseFlag,
+  },
 };
 
 /** The rows for the manual and the doctor. */
@@ -152,6 +166,10 @@ export const savesRevocations = (options: Options): boolean =>
   frondSettings(options).saveRevocations &&
   options.resolver?.type === "memory" &&
   options.storeDir !== null;
+
+/** Whether `frond.front` is in effect. A server with streams of its own needs no route to store readings. */
+export const isFront = (options: Options): boolean =>
+  frondSettings(options).front && !options.jetstream.enabled;
 
 export function frondSettingMistakes(places: ConfigPlaces): Mistake[] {
   const block = places.node("serverMetadata")?.value;

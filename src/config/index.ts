@@ -64,4 +64,4 @@ export {
   type FleetOptions,
 } from "./fleet-options.ts";
 export { maxConnectLineOf, mlDsaKeysOf } from "./tables/algorithms.ts";
-export { FROND_SETTING_DOCS, frondSettings } from "./frond-settings.ts";
+export { FROND_SETTING_DOCS, frondSettings, FRONT, isFront } from "./frond-settings.ts";

@@ -44,7 +44,7 @@ export {
   qualifiedName,
 } from "./roster/device-status.ts";
 export { isOnline, type KnownDevice, listDevices, type RosterView } from "./roster/devices.ts";
-export { membersFault } from "./members.ts";
+export { failingRoutes, membersFault } from "./members.ts";
 export { encodeJson, jsonPieces, omit, sortedObject, type Json, type JsonObject } from "./json.ts";
 export { remoteHealth, roundTripStats } from "./endpoints/linkz.ts";
 export { MonitorError, type Query } from "./query.ts";
@@ -61,6 +61,7 @@ export type {
   LeafRemoteFacts,
   ListenerView,
   MappingFacts,
+  FrontView,
   MonitorState,
   ProcessFacts,
   RemoteView,

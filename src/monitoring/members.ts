@@ -13,12 +13,18 @@ export function membersFault({ engine, routeDials }: MonitorState, wanted: numbe
   const connected = [...engine.cluster.members].filter((member) => member.isComplete(route));
   if (connected.length + 1 >= wanted) return null;
   const names = connected.map(({ name }) => name).join(", ");
-  const failing = routeDials
+  const failing = failingRoutes(routeDials);
+  const others = names === "" ? "" : `, with ${names}`;
+  const why = failing === "" ? "" : `; ${failing}`;
+  return `the cluster has ${connected.length + 1} of ${wanted} members${others}${why}`;
+}
+
+/** Names the addresses whose last dial has failed, with the errors. "" if there is none. */
+export function failingRoutes(dials: MonitorState["routeDials"]): string {
+  const failing = dials
     .filter(({ lastError }) => lastError !== "")
     .map(({ address, lastError }) => `${address} (${lastError})`);
-  const others = names === "" ? "" : `, with ${names}`;
-  const why = failing.length === 0 ? "" : `; no route to ${[...new Set(failing)].join(", ")}`;
-  return `the cluster has ${connected.length + 1} of ${wanted} members${others}${why}`;
+  return failing.length === 0 ? "" : `no route to ${[...new Set(failing)].join(", ")}`;
 }
 
 export function membersView(state: MonitorState): JsonObject | undefined {

@@ -27,6 +27,7 @@ import type { FolderRetries } from "./node/files/folder-retries.ts";
 import type { RunRecord } from "./node/files/run-record.ts";
 import type { MovesHost } from "./node/spool/folder-moves.ts";
 import type { RosterSlot } from "./roster/slot.ts";
+import type { Front } from "./routes/front.ts";
 import type { Routes } from "./routes/routes.ts";
 import type { Slices } from "./sliced-tasks.ts";
 import type { System } from "./system/system.ts";
@@ -43,6 +44,7 @@ interface LifecycleHost extends MovesHost {
   readonly listeners: Listeners;
   readonly remotes: LeafRemotes;
   readonly routes: Routes;
+  readonly front: Front;
   readonly gateways: Gateways;
   readonly system: System;
   readonly events: Events;
@@ -164,6 +166,7 @@ export class Lifecycle {
     server.dashboard.stop();
     server.slices.stop();
     server.cancelLameDuck();
+    server.front.stop();
     server.routes.stop();
     server.gateways.stop();
     for (const remote of server.remotes.all) remote.stop("Server Shutdown", true);

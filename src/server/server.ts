@@ -69,6 +69,7 @@ import { Monitoring } from "./monitor/monitoring.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { Slices } from "./sliced-tasks.ts";
 import { logInternal } from "../leaf/runtime/background-errors.ts";
+import { Front } from "./routes/front.ts";
 import { Routes } from "./routes/routes.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import { Gateways } from "./gateways/gateways.ts";
@@ -103,6 +104,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly listeners = new Listeners(this);
   readonly pinnedCerts: PinnedCerts = new PinnedCerts(this);
   readonly routes: Routes;
+  readonly front: Front = new Front(this);
   readonly gateways = new Gateways(this);
   readonly system: System;
   readonly jetstream: JetStreamSlot;
@@ -191,6 +193,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       routeUp: (link, isFirst) => {
         this.routes.observer.routeUp?.(link, isFirst);
         this.roster.routeUp();
+        this.front.routeUp();
         this.#settle(link);
       },
       routeDown: (link, isLast) => {
@@ -353,6 +356,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     if (kind === "client" && place.connectionType !== "IN_PROCESS") warmUpSoon(this.engine);
     // The connection was accepted before the listeners closed, or is in-process.
     if (this.isLameDuck) this.closeLink(link, "Server Shutdown");
+    this.front.opened(link, (reason) => this.closeLink(link, reason));
     if (place.isAttached === true) this.pinnedCerts.exempt(link);
     if (this.pinnedCerts.excludes(link)) this.closeLink(link, "TLS Handshake Failure");
     // The link is active at once if it needs no authentication.
@@ -451,6 +455,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.remotes.defaultClusterName();
     this.advertised.applyOptions();
     this.dashboard.applyOptions();
+    this.front.applyOptions();
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }
 
@@ -510,6 +515,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     if (link.kind === KIND_LEAF) {
       this.remotes.of(link)?.ready(link);
       shapeIncoming(this, link);
+      this.front.leafUp(link);
       for (const { service } of this.features) service?.linkUp(link);
     }
     this.system.events.connected(link);

@@ -89,6 +89,9 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
     const error = `failed to be ready for connections after 1ms: ${names.join(", ")}`;
     return failed(500, details, [{ type: "CONNECTION", account: "", error }]);
   }
+  // A restart does not help a front, so the liveness probe that ignores streams ignores this too.
+  const cutOff = options.jsEnabledOnly === true ? null : state.front?.fault;
+  if (cutOff) return failed(503, details, [{ type: "CONNECTION", account: "", error: cutOff }]);
   const lapse = options.operatorsValid === true ? state.operatorLapse?.() : null;
   if (lapse) return failed(503, details, [{ type: "CONNECTION", account: "", error: lapse }]);
   const absent = state.remotes.filter((one) => isDown(state, one));

@@ -59,6 +59,8 @@ const HELP = {
   leaf_duplicate_names: "Incoming links whose server_name another running server also uses.",
   devices: "The devices of an account that are online or offline, and its transient leaf nodes.",
   roster_missing_members: "Disconnected cluster members, whose offline devices are not counted.",
+  front_cut_off: "1 if this front refuses leaf nodes, because it reaches no JetStream member.",
+  front_jetstream_members: "The JetStream members to which this front has a route.",
   device_up: "1 if the device is connected to this server or to another cluster member.",
   device_last_seen_age_seconds: "Time since an offline device last sent anything.",
   device_credentials_left_seconds: "Time until the device's JWT or certificate expires.",
@@ -145,7 +147,11 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
 }
 
 export function* deviceMetrics(scrape: Scrape): Task {
-  const { engine, now, roster } = scrape.state;
+  const { engine, now, roster, front } = scrape.state;
+  if (front) {
+    const values = { front_cut_off: front.fault !== null, front_jetstream_members: front.members };
+    add(scrape, labelsOf(scrape), values);
+  }
   const date = engine.world.date(now);
   const counts = new Map<string, Record<"online" | "offline" | "transient", number>>();
   const count = (account: string, state: "online" | "offline" | "transient", by = 1): void => {

@@ -1,6 +1,6 @@
 /** The configuration files of a generated fleet. Its right settings are here, and nowhere else in the code. */
 import { isIP } from "node:net";
-import { FLEET_CONFINE } from "../../config/frond-settings.ts";
+import { FLEET_CONFINE, FRONT } from "../../config/frond-settings.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import {
   clusterName,
@@ -67,6 +67,10 @@ http: ${isCluster(plan) ? "$MONITOR_ADDRESS" : `"127.0.0.1:${monitorPort}"`}
 ${plan.fronts ? "" : leafBlock(plan)}${isCluster(plan) ? clusterBlock(plan) : hasSettings ? frondBlock() : ""}`;
 }
 
+const FRONT_PINGS = `  # The route to a frozen or unreachable member closes after 30 s at most. The default takes 90 s.
+  ping_interval: 10s
+`;
+
 export const frontConf = (plan: Plan): string =>
   `# A front. After an edit, repeat "frond fleet create", and install the new archives.
 include "accounts.conf"
@@ -78,8 +82,10 @@ port: ${plan.ports.port}
 client_advertise: $CLIENT_ADDRESS
 tls { ${CERTIFICATE}, timeout: 10 }
 http: $MONITOR_ADDRESS
-${leafBlock(plan)}${clusterBlock(plan)}
+${leafBlock(plan)}${clusterBlock(plan, FRONT_PINGS)}
 server_metadata {
+  # After 30 s without a route to a member, the devices are sent to the other fronts.
+  "${FRONT}": "true"
 ${FROND_SETTINGS["frond.confine"]}${FROND_SETTINGS["frond.save_revocations"]}}
 `;
 
@@ -98,7 +104,7 @@ leafnodes {
 }
 `;
 
-const clusterBlock = (plan: Plan): string => `
+const clusterBlock = (plan: Plan, more = ""): string => `
 # For the members. A certificate from ca.pem is their login, and gives access to every account.
 # That authority must therefore sign nothing else.
 cluster {
@@ -108,7 +114,7 @@ cluster {
   advertise: $ROUTE_ADDRESS
   tls { ${CERTIFICATE}, ca_file: "ca.pem" }
   routes: ${list(hubUrls(plan, plan.ports.clusterPort))}
-}
+${more}}
 `;
 
 export const confOf = ({ isFront }: Hub): string => (isFront ? "front.conf" : "hub.conf");

@@ -23,6 +23,7 @@ import { checkSpoolInboxes } from "./spool-inbox.ts";
 import { CliError } from "../../errors.ts";
 import { checkFleetSettings } from "./fleet-settings.ts";
 import { checkFrondKeys } from "./frond-keys.ts";
+import { checkFront, checkRunningFront } from "./front.ts";
 import { checkGateways } from "./gateways.ts";
 
 /** Common wrong option names, with the correct ones. */
@@ -43,14 +44,17 @@ export function examine(files: readonly string[], ofNats: readonly string[] = []
   return ranked(findings, checkFiles(files, ofNats, findings));
 }
 
-/** Also predicts what a start on this machine would do with the stored data. */
+/** Also predicts what a start on this machine would do with the stored data, and asks a running front. */
 export async function examineWithStores(
   files: readonly string[],
   ofNats: readonly string[] = [],
 ): Promise<{ findings: Finding[]; servers: Examination[] }> {
   const findings: Finding[] = [];
   const sound = checkFiles(files, ofNats, findings);
-  for (const exam of sound) if (!ofNats.includes(exam.file)) await checkStores(exam);
+  for (const exam of sound.filter(({ file }) => !ofNats.includes(file))) {
+    await checkStores(exam);
+    await checkRunningFront(exam);
+  }
   return { findings: ranked(findings, sound), servers: sound };
 }
 
@@ -73,6 +77,7 @@ function checkFiles(
     checkRemotes(exam);
     checkJetStream(exam);
     checkCertificates(exam);
+    if (!ofNats.includes(file)) checkFront(exam);
     for (const other of sound.filter((one) => !areMembers(one, exam))) {
       checkPair(other, exam);
       checkDomainPair(other, exam);
