@@ -25,6 +25,7 @@ import {
 } from "../../fleet/contract/settings.ts";
 import { CODES, hasCode, type JetStreamApi, type StreamConfig, type StreamInfo } from "./api.ts";
 import { badArgument, cannot } from "./errors.ts";
+import { isBehindFronts, withoutConsumerLimit } from "./fronts.ts";
 import {
   type AccountInfo,
   consumerLimitProblems,
@@ -86,7 +87,7 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
   checkFlags(flags);
   const before = await api.stream(COMMANDS_STREAM).catch(cannot(`read ${COMMANDS_STREAM}`));
   const window = before?.config.duplicate_window ?? 0;
-  const isSuper = await isSuperCluster(api);
+  const [isSuper, hasFronts] = await Promise.all([isSuperCluster(api), isBehindFronts(api)]);
   const templates = subjects ?? (before === null ? DEFAULT_COMMAND_SUBJECTS : undefined);
   const metadata = {
     ...before?.config.metadata,
@@ -100,13 +101,14 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
       window > maxAge * NANOS && { duplicate_window: maxAge * NANOS }),
     ...(maxBytes !== undefined && { max_bytes: maxBytes || -1 }),
     ...(replicas !== undefined && { num_replicas: replicas }),
+    ...(hasFronts && before && withoutConsumerLimit(before.config)),
     ...(templates && { subjects: streamSubjects(templates) }),
     ...(Object.values({ ...metadata, ...before?.config.metadata }).some(Boolean) && { metadata }),
   };
   const account = await readAccount(api);
   const defaults = {
     ...COMMANDS_SETTINGS,
-    ...(loadsAnyConsumerLimit(api, account) && { max_consumers: MAX_CONSUMERS }),
+    ...(!hasFronts && loadsAnyConsumerLimit(api, account) && { max_consumers: MAX_CONSUMERS }),
   };
   const commands = await allowDirect(
     setup,

@@ -6,6 +6,7 @@ import { OFFLINE_REMEDY } from "../../fleet/contract/problems.ts";
 import { consumerSettings, MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
 import { absentIf, CODES, hasCode, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
+import { isBehindFronts, withoutConsumerLimit } from "./fronts.ts";
 import { loadsAnyConsumerLimit, readAccount } from "./hub-checks.ts";
 import { cancelAllOf } from "./requests/cancel.ts";
 import { lastTaken } from "./resume.ts";
@@ -127,7 +128,11 @@ function createConsumer(
 
 /** A stream that an older nats-server has created gets the default limit with the hub's upgrade. */
 async function allowManyConsumers(api: JetStreamApi, { config }: StreamInfo): Promise<void> {
-  if ((config.max_consumers ?? 0) <= 0 && loadsAnyConsumerLimit(api, await readAccount(api)))
+  if (await isBehindFronts(api)) {
+    const change = withoutConsumerLimit(config);
+    if ("max_consumers" in change)
+      await api.updateStream({ ...config, ...change }).catch(() => null);
+  } else if ((config.max_consumers ?? 0) <= 0 && loadsAnyConsumerLimit(api, await readAccount(api)))
     await api.updateStream({ ...config, max_consumers: MAX_CONSUMERS }).catch(() => null);
 }
 

@@ -49,6 +49,10 @@ export interface Archive {
   readonly files: Files;
 }
 
+/** A front's archive has the kind `hub`, so its server's name tells it from a single hub's. */
+export const isFront = ({ kind, name, fleet }: Manifest): boolean =>
+  kind === "hub" && name.startsWith(`${fleet}-front-`);
+
 export const isManaged = (name: string): boolean => name.startsWith(`${MANAGED}/`);
 
 export function manifestText({ manifest, files }: Archive): string {

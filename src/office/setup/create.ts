@@ -6,6 +6,7 @@ import { refuse, SetupError, type Warn } from "./errors.ts";
 import { ensureConfigKey } from "./signing.ts";
 import { renewCertificates } from "./certificates.ts";
 import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts";
+import { type ListDevices, strandedDevices } from "./fronts.ts";
 import { archiveOf, checkArchives, hubArchives, packHubs } from "./hub-archives.ts";
 import type { Examine } from "./hub-checks.ts";
 import { writeDevicePorts, writeHubConf } from "./hub-settings.ts";
@@ -17,14 +18,24 @@ import {
   OFFICE_CREDS,
   OFFICE_USER,
 } from "./office.ts";
-import { type CreateFlags, deviceUrls, isCluster, machinesOf, type Plan, planOf } from "./plan.ts";
+import {
+  type CreateFlags,
+  deviceUrls,
+  hubName,
+  isCluster,
+  machinesOf,
+  type Plan,
+  planOf,
+} from "./plan.ts";
 import { deviceConf, frontConf } from "./templates.ts";
 
 const GITIGNORE = ".gitignore";
 const SECRETS = ["*key.pem", "*.key", "*.creds", "*.tar", "*.part"];
 
 export interface CreateReport {
-  readonly record: FleetRecord;
+  readonly folder: FleetFolder;
+  /** Null for a new folder. */
+  readonly before: Plan | null;
   readonly isNew: boolean;
   /** When the hub's certificate expires. */
   readonly expires: Date;
@@ -34,8 +45,10 @@ export interface CreateReport {
   readonly needsPush: boolean;
 }
 
+type Creator = Office & { readonly examine: Examine; readonly listDevices: ListDevices };
+
 export function createFleet(
-  office: Office & { readonly examine: Examine },
+  office: Creator,
   dir: string,
   flags: CreateFlags,
 ): Promise<CreateReport> {
@@ -48,6 +61,8 @@ export function createFleet(
     const before = readRecord(dir);
     const folder = new FleetFolder(dir, nextRecord(office, dir, flags));
     const { packed, config } = folder.record;
+    if (before !== null)
+      await checkFronts(office, new FleetFolder(dir, before), folder.record, flags);
     folder.update({});
     if (before?.config !== undefined) warnOfFormerUrls(before, folder.record, office.warn);
     ignoreSecrets(folder);
@@ -67,13 +82,13 @@ export function createFleet(
     folder.offer("device.conf", forDevices, office.warn);
     office.saveContext(folder, office.warn);
     await packHubs(folder, account, archives);
-    const { record } = folder;
     return {
-      record,
+      folder,
+      before,
       isNew: packed === 0,
       expires,
       secretFolders: [resolve(dir), ...account.folders],
-      archives: machinesOf(record).map((hub) => archiveOf(folder, hub)),
+      archives: machinesOf(folder.record).map((hub) => archiveOf(folder, hub)),
       needsPush,
     };
   });
@@ -110,6 +125,8 @@ function ignoreSecrets(folder: FleetFolder): void {
 async function ensureLogins(office: Office, folder: FleetFolder): Promise<FleetAccount> {
   if (folder.record.account === undefined)
     folder.update({ account: office.ensureAccount(folder.record.name) });
+  // A member would otherwise accept a device's login at its client port, where nothing confines it.
+  if (folder.record.fronts) await office.restrictDevicesToLinks(folder);
   const account = office.accountOf(folder);
   if (!folder.has(OFFICE_CREDS)) folder.write(OFFICE_CREDS, await account.ensureUser(OFFICE_USER));
   else if (!account.hasUser(OFFICE_USER))
@@ -132,7 +149,29 @@ function nextRecord(office: Office, dir: string, flags: CreateFlags): FleetRecor
     throw new SetupError(
       `the hub of ${before.name} is ${isCluster(before) ? "a cluster" : "one server"}, and its streams would not survive this change. Name all of its machines with --hub, or back the streams up and add --force`,
     );
-  return { ...before, ...plan };
+  // A sleeping device can get the fronts' addresses only from a member.
+  const gainsFronts = before.config !== undefined && before.fronts === undefined && plan.fronts;
+  const keepsPort = (gainsFronts || before.membersTakeLinks) && flags.frontsOnly !== true;
+  return { ...before, ...plan, membersTakeLinks: keepsPort ? true : undefined };
+}
+
+/** Throws before the folder changes. */
+async function checkFronts(
+  office: Creator,
+  folder: FleetFolder,
+  next: Plan,
+  flags: CreateFlags,
+): Promise<void> {
+  if (next.fronts === undefined || folder.record.account === undefined) return;
+  const account = office.accountOf(folder);
+  const taken = next.fronts.map((one) => hubName(next, one)).find((name) => account.hasUser(name));
+  const reasons = [
+    ...(taken === undefined
+      ? []
+      : [`a device or reader has the name ${taken}, which a front needs`]),
+    ...(await strandedDevices(folder, next, office.listDevices)),
+  ];
+  refuse("nothing was changed", reasons, flags.force === true, office.warn);
 }
 
 function checkNothingIsLost(office: Office, folder: FleetFolder): void {
@@ -149,6 +188,8 @@ function checkNothingIsLost(office: Office, folder: FleetFolder): void {
 }
 
 function warnOfFormerUrls(before: Plan, now: Plan, warn: Warn): void {
+  // `checkFronts` has judged the hosts of a fleet with fronts, but not its port.
+  if (now.fronts && now.ports.leafPort === before.ports.leafPort) return;
   const current = deviceUrls(now);
   const formerUrls = deviceUrls(before).filter((url) => !current.includes(url));
   if (formerUrls.length > 0)

@@ -13,7 +13,8 @@ import { readChangeFile } from "./signing.ts";
 import type { Plan } from "./plan.ts";
 
 const RECORD = "fleet.json";
-const VERSION = 1;
+/** Only a fleet with fronts has the later version, so that older releases refuse just those folders. */
+const [VERSION, VERSION_WITH_FRONTS] = [1, 2];
 const LOCK_PAUSE = 200;
 
 /** A group as it was last issued or pushed. The name "" stands for the devices in no group. */
@@ -56,10 +57,13 @@ export function readRecord(dir: string): FleetRecord | null {
   if (!existsSync(path)) return null;
   const parsed = parseJson(readChangeFile(path));
   const record = membersOf(parsed.ok && parsed.value);
-  if (Number(record["version"]) > VERSION)
+  if (Number(record["version"]) > VERSION_WITH_FRONTS)
     throw new SetupError(`${path} is from a newer release: upgrade Frond`);
   const isWhole =
-    record["version"] === VERSION &&
+    (record["version"] === VERSION ||
+      (record["version"] === VERSION_WITH_FRONTS &&
+        areFronts(record["fronts"]) &&
+        areFronts(record["formerFronts"]))) &&
     ["hubs", "formerHubs", "certificateNames", "subjects", "keys"].every((key) =>
       Array.isArray(record[key]),
     ) &&
@@ -68,6 +72,15 @@ export function readRecord(dir: string): FleetRecord | null {
   if (!isWhole) throw new SetupError(`${path} is damaged: restore it from your backup`);
   return record as unknown as FleetRecord;
 }
+
+const areFronts = (value: unknown): boolean =>
+  Array.isArray(value) &&
+  value
+    .map(membersOf)
+    .every(
+      ({ host, member, isFront }) =>
+        typeof host === "string" && Number.isSafeInteger(member) && isFront === true,
+    );
 
 const areGroups = (value: unknown): boolean =>
   Array.isArray(value) &&
@@ -141,7 +154,10 @@ export class FleetFolder {
 
   update(changes: Partial<FleetRecord>): void {
     this.record = { ...this.record, ...changes };
-    this.write(RECORD, `${JSON.stringify({ version: VERSION, ...this.record }, null, 2)}\n`);
+    const version = this.record.fronts ? VERSION_WITH_FRONTS : VERSION;
+    // A record that was read has its former version.
+    const record = Object.assign({ version }, this.record, { version });
+    this.write(RECORD, `${JSON.stringify(record, null, 2)}\n`);
   }
 
   /** Returns the date for new archives. */

@@ -17,6 +17,7 @@ import {
 } from "./archive.ts";
 import { SetupError } from "./errors.ts";
 import type { FleetFolder } from "./folder.ts";
+import { deviceDoubts } from "./fronts.ts";
 import { Groups } from "./groups/groups.ts";
 import { checkHub, type Examine, type Verdict } from "./hub-checks.ts";
 import { hasPrivilegedPort } from "./install/listeners.ts";
@@ -29,8 +30,7 @@ import {
   devicePortsConf,
   deviceServerConf,
   hubServerConf,
-  NATS_SERVER_UNIT,
-  PRIVILEGED_PORTS,
+  packedUnit,
 } from "./templates.ts";
 
 export interface HubArchive {
@@ -72,8 +72,7 @@ export function hubArchives(
       throw new SetupError(
         `${source} has no cluster block, so its machines would be separate hubs`,
       );
-    const unit =
-      NATS_SERVER_UNIT + (hasPrivilegedPort(loaded.options) ? `\n${PRIVILEGED_PORTS}` : "");
+    const unit = packedUnit(record, hub, hasPrivilegedPort(loaded.options));
     return { hub, files: { ...files, [UNIT]: unit }, loaded };
   });
 }
@@ -88,18 +87,27 @@ export function checkArchives(
   const { record } = folder;
   const device = deviceOf(folder, generated);
   const current = archives.filter(({ hub }) => machinesOf(record).includes(hub));
+  const examined = examine(
+    current.map(({ loaded }) => loaded),
+    device,
+  );
   const verdicts = [
-    ...current.map(({ hub, loaded }) => checkHub(record, hub, loaded.options, device.options)),
-    ...current.map(checkFiles),
-    examine(
-      current.map(({ loaded }) => loaded),
-      device,
+    current.map(({ hub, loaded }) => checkHub(record, hub, loaded.options, device.options)),
+    current.map(checkFiles),
+    examined,
+  ].flatMap((ofAll) => current.map(({ hub }, i) => ({ file: confOf(hub), verdict: ofAll[i] })));
+  verdicts.push({
+    file: "device.conf",
+    verdict: { refusals: [], warnings: deviceDoubts(record, device.options) },
+  });
+  const all = (kind: keyof Verdict): string[] => [
+    ...new Set(
+      verdicts.flatMap(
+        ({ file, verdict }) =>
+          verdict?.[kind].map((text) => printable(`${folder.path(file)}: ${text}`)) ?? [],
+      ),
     ),
   ];
-  const all = (kind: keyof Verdict): string[] =>
-    [...new Set(verdicts.flatMap((one) => one[kind]))].map((text) =>
-      printable(`${folder.path("hub.conf")}: ${text}`),
-    );
   return { refusals: all("refusals"), warnings: all("warnings") };
 }
 
@@ -155,8 +163,9 @@ export async function packHubs(
       manifest: { kind: kindOf(record, hub), ...about, name: hubName(record, hub) },
       files,
     });
-  for (const hub of record.formerHubs)
-    if (!archives.some((one) => one.hub === hub)) rmSync(archiveOf(folder, hub), { force: true });
+  for (const hub of [...record.formerHubs, ...(record.formerFronts ?? [])])
+    if (!archives.some((one) => one.hub.host === hub.host))
+      rmSync(archiveOf(folder, hub), { force: true });
   await syncDirectory(folder.path("hubs"));
 }
 
@@ -165,12 +174,12 @@ export async function packHubs(
  * packed or delays a revocation. Resolves with the fault of each archive that it could not change.
  */
 export async function packAccounts(folder: FleetFolder, account: FleetAccount): Promise<string[]> {
-  const [hubs, { formerHubs }] = [machinesOf(folder.record), folder.record];
-  const former = formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
+  const { record } = folder;
+  const former = record.formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
   const faults: string[] = [];
   folder.update({ accountDate: account.issuedAt });
   const packed = folder.nextDate();
-  for (const path of [...hubs, ...former].map((hub) => archiveOf(folder, hub)))
+  for (const path of [...machinesOf(record), ...former].map((hub) => archiveOf(folder, hub)))
     try {
       const { manifest, files } = await readArchive(path);
       await writeArchive(path, {

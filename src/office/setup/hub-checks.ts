@@ -14,7 +14,8 @@ import { atLeast } from "../../core/index.ts";
 import { NATS_VERSION } from "../../leaf/runtime/version.ts";
 import { isLocal, joinHostPort } from "../../transports/address-format.ts";
 import type { FleetRecord } from "./folder.ts";
-import { type Hub, isCluster } from "./plan.ts";
+import { machineDoubts } from "./fronts.ts";
+import { type Hub, isCluster, linkMachinesOf } from "./plan.ts";
 import { SMALLEST } from "./readings-stream.ts";
 
 /** A login's JWT alone is longer than the first, and a request's headers are longer than the second. */
@@ -29,8 +30,8 @@ export interface Verdict {
   readonly warnings: readonly string[];
 }
 
-/** The doctor's checks of the hub's machines, beside a device. */
-export type Examine = (hubs: readonly LoadedOptions[], device: LoadedOptions) => Verdict;
+/** The doctor's checks of the hub's machines, beside a device. Each machine gets a verdict. */
+export type Examine = (hubs: readonly LoadedOptions[], device: LoadedOptions) => Verdict[];
 
 const texts = (found: readonly (string | false)[]): string[] =>
   found.filter((text) => text !== false);
@@ -42,9 +43,10 @@ export function checkHub(
   device: Options,
 ): Verdict {
   const remote = device.leafnodes.remotes.find(({ fleet }) => fleet);
-  const urls = takesLinks(record, hub) ? remote?.urls : [];
   const ofLink =
-    (remote && urls?.flatMap((url) => urlDoubts(record, hub, options, remote, url))) ?? [];
+    remote && takesLinks(record, hub)
+      ? remote.urls.flatMap((url) => urlDoubts(record, hub, options, remote, url))
+      : [];
   const missing = missingServices(record, hub, options);
   const { leafnodes, gateway, cluster } = options;
   const members = isCluster(record) ? record.hubs.length : -1;
@@ -53,7 +55,12 @@ export function checkHub(
     leafnodes.remotes.length > 0 || gateway !== null || (cluster?.routes.length ?? -1) > members;
   return {
     refusals: [...faults(record, options), ...(hasPeers ? [] : missing)],
-    warnings: [...(hasPeers ? missing : []), ...ofLink, ...doubts(record, hub, options)],
+    warnings: [
+      ...(hasPeers ? missing : []),
+      ...ofLink,
+      ...doubts(record, hub, options),
+      ...machineDoubts(record, hub, options),
+    ],
   };
 }
 
@@ -85,8 +92,7 @@ function faults({ account = "" }: FleetRecord, options: Options): string[] {
   ]);
 }
 
-const takesLinks = ({ fronts }: FleetRecord, { isFront }: Hub): boolean =>
-  fronts === undefined || isFront === true;
+const takesLinks = (record: FleetRecord, hub: Hub): boolean => linkMachinesOf(record).includes(hub);
 
 function missingServices(record: FleetRecord, hub: Hub, options: Options): string[] {
   const [{ ports }, { jetstream, leafnodes }] = [record, options];

@@ -20,6 +20,8 @@ export interface Office {
   ensureAccount(name: string): string;
   /** Throws if the key store lacks the fleet's account. */
   accountOf(folder: FleetFolder): FleetAccount;
+  /** Lets the devices' logins open only leaf links, unless the user has chosen their connection types. */
+  restrictDevicesToLinks(folder: FleetFolder): Promise<void>;
   saveContext(folder: FleetFolder, warn: Warn): void;
 }
 

@@ -9,6 +9,7 @@ import { flagOf, PORT_NAMES, PORTS, type Ports } from "./ports.ts";
 export interface CreateFlags extends Partial<Ports> {
   readonly hub?: readonly string[];
   readonly front?: readonly string[];
+  readonly frontsOnly?: boolean;
   readonly alias?: readonly string[];
   readonly subjects?: readonly string[];
   readonly authority?: number;
@@ -30,6 +31,10 @@ export interface Plan {
   readonly formerHubs: readonly Hub[];
   /** Frond members of the cluster, which have no streams and take the devices' links. */
   readonly fronts?: readonly Hub[];
+  /** Their numbers go to no other host, because a removed front may still run. */
+  readonly formerFronts?: readonly Hub[];
+  /** The members still have their port for devices, because some may know no front yet. */
+  readonly membersTakeLinks?: true | undefined;
   /** Every name that the hub has had, because a sleeping device may still dial it. */
   readonly certificateNames: readonly string[];
   readonly ports: Ports;
@@ -44,6 +49,10 @@ export const hubName = ({ name }: Plan, { member, isFront }: Hub): string =>
   `${name}-${isFront ? "front" : "hub"}-${member}`;
 
 export const machinesOf = ({ hubs, fronts = [] }: Plan): Hub[] => [...hubs, ...fronts];
+
+/** The machines that have a port for devices. */
+export const linkMachinesOf = (plan: Plan): readonly Hub[] =>
+  plan.membersTakeLinks ? machinesOf(plan) : (plan.fronts ?? plan.hubs);
 
 export const clusterName = ({ name }: Plan): string => `${name}-hub`;
 
@@ -67,10 +76,8 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
     throw new SetupError(
       "a new fleet needs --hub HOST: the name or IP address at which devices reach the hub",
     );
-  const fronts = flags.front ? frontsOf(hostsOf("--front", flags.front)) : before?.fronts;
-  const hosts = [...hubs, ...(fronts ?? [])].map(({ host }) => host);
-  if (fronts && (hubs.length === 1 || new Set(hosts).size < hosts.length))
-    throw new SetupError("--front needs a cluster of three --hub, and a machine for each name");
+  const ofFronts = frontsOf(hubs, flags, before);
+  const hosts = [...hubs, ...(ofFronts.fronts ?? [])].map(({ host }) => host);
   const aliases = hostsOf("--alias", flags.alias ?? []);
   const current = before?.authority ?? 1;
   const { authority = current } = flags;
@@ -81,7 +88,7 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
   return {
     name,
     hubs,
-    ...(fronts && { fronts }),
+    ...ofFronts,
     formerHubs: [...(before?.formerHubs ?? []), ...(before?.hubs ?? [])].filter(
       ({ host }) => !hosts.includes(host),
     ),
@@ -92,8 +99,47 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
   };
 }
 
-const frontsOf = (hosts: readonly string[]): Hub[] =>
-  hosts.map((host, i) => ({ host, member: i + 1, isFront: true }));
+/** A host that has ever been a front keeps its number, and a new one takes the next. */
+function frontsOf(
+  hubs: readonly Hub[],
+  flags: CreateFlags,
+  before?: Plan,
+): Pick<Plan, "fronts" | "formerFronts"> {
+  const hosts = flags.front
+    ? hostsOf("--front", flags.front)
+    : before?.fronts?.map(({ host }) => host);
+  if (hosts === undefined) {
+    if (flags.frontsOnly === true)
+      throw new SetupError("--fronts-only needs a fleet with fronts: add them with --front first");
+    return {};
+  }
+  if (hubs.length === 1)
+    throw new SetupError(
+      before?.fronts
+        ? "a fleet with fronts cannot change to one hub: name at least three machines with --hub"
+        : "fronts store nothing, so --front needs a cluster: name at least three machines with --hub. One hub's streams do not survive the change to a cluster",
+    );
+  const twice = hosts.find((host, i) => hosts.indexOf(host) !== i);
+  if (twice !== undefined) throw new SetupError(`--front names ${twice} twice`);
+  const both = hubs.find(({ host }) => hosts.includes(host));
+  if (both !== undefined)
+    throw new SetupError(
+      `${both.host} cannot be both a member and a front, which use the same ports`,
+    );
+  const all = [...(before?.fronts ?? []), ...(before?.formerFronts ?? [])];
+  for (const host of hosts)
+    if (!all.some((front) => front.host === host))
+      all.push({
+        host,
+        member: Math.max(0, ...all.map(({ member }) => member)) + 1,
+        isFront: true,
+      });
+  all.sort((a, b) => a.member - b.member);
+  return {
+    fronts: all.filter(({ host }) => hosts.includes(host)),
+    formerFronts: all.filter(({ host }) => !hosts.includes(host)),
+  };
+}
 
 /** A known host keeps its member, and new hosts take the remaining members in order. */
 function hubsOf(hosts: readonly string[], before?: Plan): Hub[] {

@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import { FLEET_CONFINE, FRONT } from "../../config/frond-settings.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
+import { BEHIND_FRONTS_TAG } from "../manager/fronts.ts";
 import {
   clusterName,
   deviceUrls,
@@ -21,8 +22,14 @@ const CERTIFICATE = 'cert_file: "hub.pem", key_file: "hub-key.pem"';
 export const JETSTREAM = `# A power cut loses at most the messages of this interval.
 jetstream { domain: hub, sync_interval: 5s }`;
 export const JETSTREAM_OF_OLD_CLUSTER = "jetstream { domain: hub }";
-const JETSTREAM_BEHIND_FRONTS = `# A power cut loses at most the messages of this interval. Each returning device opens a batch.
-jetstream { domain: hub, sync_interval: 5s, limits { batch { max_inflight_per_stream: 50000 } } }`;
+/** The first nats-server that has `default_max_consumers`. */
+export const FRONTS_NATS_VERSION = "2.15";
+export const MAX_OPEN_BATCHES = 50_000;
+const JETSTREAM_BEHIND_FRONTS = `# A power cut loses at most the messages of sync_interval. Each returning device opens a batch.
+# With any limit on consumers, each new device would cost more time than the last.
+jetstream { domain: hub, sync_interval: 5s, limits { default_max_consumers: -1, batch { max_inflight_per_stream: ${MAX_OPEN_BATCHES} } } }
+# This tells the office that its stream of commands needs no limit on consumers either.
+server_tags: ${list([BEHIND_FRONTS_TAG])}`;
 
 /** The lines of each key in `server_metadata`. */
 export const FROND_SETTINGS = {
@@ -64,11 +71,13 @@ port: ${port}
 client_advertise: $CLIENT_ADDRESS
 tls { ${CERTIFICATE}, timeout: 10 }
 http: ${isCluster(plan) ? "$MONITOR_ADDRESS" : `"127.0.0.1:${monitorPort}"`}
-${plan.fronts ? "" : leafBlock(plan)}${isCluster(plan) ? clusterBlock(plan) : hasSettings ? frondBlock() : ""}`;
+${plan.fronts && !plan.membersTakeLinks ? "" : leafBlock(plan)}${isCluster(plan) ? clusterBlock(plan) : hasSettings ? frondBlock() : ""}`;
 }
 
-const FRONT_PINGS = `  # The route to a frozen or unreachable member closes after 30 s at most. The default takes 90 s.
+const FRONT_ROUTES = `  # The route to a frozen or unreachable member closes after 30 s at most. The default takes 90 s.
   ping_interval: 10s
+  # The members' clients must not move here. Devices still learn this front's address.
+  no_advertise: true
 `;
 
 export const frontConf = (plan: Plan): string =>
@@ -79,10 +88,9 @@ store_dir: "data"
 # The office connects to the members.
 host: $INTERFACE
 port: ${plan.ports.port}
-client_advertise: $CLIENT_ADDRESS
 tls { ${CERTIFICATE}, timeout: 10 }
 http: $MONITOR_ADDRESS
-${leafBlock(plan)}${clusterBlock(plan, FRONT_PINGS)}
+${leafBlock(plan)}${clusterBlock(plan, FRONT_ROUTES)}
 server_metadata {
   # After 30 s without a route to a member, the devices are sent to the other fronts.
   "${FRONT}": "true"
@@ -225,6 +233,17 @@ export const PRIVILEGED_PORTS = `# The fleet's archive has a port below 1024.
 CapabilityBoundingSet=CAP_NET_BIND_SERVICE
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 `;
+
+/** Every archive of the kind `hub` has the unit's file. This text starts nothing. */
+const UNIT_OF_FRONT = `# Only Frond can run a front. Install this archive with "sudo frond fleet install HOST.tar".
+`;
+
+/** The unit in a machine's archive, for an installation without Frond. */
+export function packedUnit({ fronts }: Plan, { isFront }: Hub, hasPrivilegedPort: boolean): string {
+  if (isFront) return UNIT_OF_FRONT;
+  const unit = fronts ? NATS_SERVER_UNIT.replace("2.12.7", FRONTS_NATS_VERSION) : NATS_SERVER_UNIT;
+  return unit + (hasPrivilegedPort ? `\n${PRIVILEGED_PORTS}` : "");
+}
 
 export const NATS_SERVER_UNIT = `# Runs a fleet's hub with nats-server 2.12.7 or newer. To install the archive without Frond, run as root:
 #

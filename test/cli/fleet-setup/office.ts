@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { examineHubs } from "../../../src/cli/frond/commands/fleet/setup/examine-hubs.ts";
 import { officeOf } from "../../../src/cli/frond/commands/fleet/setup/office.ts";
+import type { StreamDevice } from "../../../src/fleet/contract/rows.ts";
 import { type Archive, readArchive } from "../../../src/office/setup/archive.ts";
 import { createFleet } from "../../../src/office/setup/create.ts";
 import { DeviceConfig } from "../../../src/office/setup/device-config.ts";
@@ -26,13 +27,20 @@ export class TestOffice {
   readonly dir = join(this.home, "acme");
   readonly env = { HOME: this.home, XDG_CONFIG_HOME: this.home, XDG_DATA_HOME: this.home };
   warnings = "";
+  /** Stands in for the hub's list of devices. */
+  listed = (): StreamDevice[] => [];
 
   /** Resolves with the first hub's archive. */
   async create(flags: CreateFlags = {}): Promise<Archive> {
     Object.assign(process.env, this.env);
     this.warnings = "";
     const warn = (text: string): void => void (this.warnings += `${text}\n`);
-    const office = { ...officeOf(this.dir), warn, examine: examineHubs };
+    const office = {
+      ...officeOf(this.dir),
+      warn,
+      examine: examineHubs,
+      listDevices: async () => this.listed(),
+    };
     const { archives } = await createFleet(office, this.dir, {
       hub: ["hub.invalid"],
       ...PORTS,

@@ -4,6 +4,7 @@ import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
 import { NANOS, receiptSettings } from "../../../fleet/contract/settings.ts";
 import { clockOf, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Consumers, receiversIn } from "../consumers.ts";
+import { frontProblems } from "../fronts.ts";
 import { windowProblems } from "./duplicate-windows.ts";
 import { certificateProblems, certificatesOf } from "./hub-certificates.ts";
 import {
@@ -41,15 +42,17 @@ export async function hubProblems(
 ): Promise<Problem[]> {
   const { config } = commands;
   const told = status?.config.republish?.dest;
-  const [certificates, full, stray, list, refusesTtl] = await Promise.all([
+  const [certificates, full, stray, list, refusesTtl, fronts] = await Promise.all([
     api.readCertificates?.() ?? certificatesOf(api.nc),
     storageProblems(api, commands, status),
     strayCommands(api, commands, consumers).catch(() => []),
     listing,
     config.allow_msg_ttl !== true && hasMessageTtl(api),
+    frontProblems(api, config),
   ]);
   return [
     ...offlineProblems(list),
+    ...fronts,
     ...certificateProblems(certificates, clockOf(commands)()),
     ...full,
     ...stray,

@@ -42,9 +42,29 @@ export class History {
 
   /** The configuration that a device runs, if the folder has its text and that still loads. */
   async runningOn(device: StreamDevice): Promise<Managed | null> {
+    const text = await this.#textOn(device).catch(() => undefined);
+    return text === undefined ? null : this.#load(text);
+  }
+
+  /** Every configuration that a device may have. Null stands for one that is lost, or no longer loads. */
+  all(): (Managed | null)[] {
+    const folder = this.#folder;
+    // A folder from 0.6.0 lacks its first texts.
+    if (!folder.has(`${HISTORY}/0.conf`)) return [null];
+    return readdirSync(folder.path(HISTORY))
+      .filter((file) => /^\d+\.conf$/.test(file))
+      .flatMap((file) => {
+        const plain = this.#load(folder.read(`${HISTORY}/${file}`));
+        const ofGroups = this.#groupTextsOf(Number.parseInt(file, 10)).map((one) =>
+          this.#load(one),
+        );
+        // A text that needs a group's variables has gone to no device by itself.
+        return plain === null && ofGroups.length > 0 ? ofGroups : [plain, ...ofGroups];
+      });
+  }
+
+  #load(text: string): Managed | null {
     try {
-      const text = await this.#textOn(device);
-      if (text === undefined) return null;
       const files = {
         [SERVER_CONF]: deviceServerConf(this.#folder.record, "device", this.#shared.ports),
         [DEVICE_CONF]: text,

@@ -10,6 +10,7 @@ import {
   type Archive,
   DEVICE_CONF,
   DEVICE_CREDS,
+  isFront,
   isManaged,
   MANIFEST,
   type Manifest,
@@ -42,8 +43,10 @@ export interface InstallPlan {
   readonly warnings: readonly string[];
 }
 
-export const describe = ({ kind, name, fleet }: Manifest): string =>
-  printable(`the ${kind === "device" ? "device" : "hub"} ${name} of the fleet ${fleet}`);
+export function describe(manifest: Manifest): string {
+  const what = manifest.kind === "device" ? "device" : isFront(manifest) ? "front" : "hub";
+  return printable(`the ${what} ${manifest.name} of the fleet ${manifest.fleet}`);
+}
 
 function textOf(layout: Layout, name: string): string {
   const content = layout.read(name);

@@ -97,7 +97,11 @@ function addCreate(fleet: Command): void {
     .description("Create a fleet's keys and files, and an archive for each hub machine")
     .argument("<dir>", "A folder for them, which gives the fleet its name")
     .option("--hub <host...>", "The hub's host name or IP address; three make a cluster")
-    .option("--front <host...>", "Frond servers that take the devices' links for a cluster")
+    .option(
+      "--front <host...>",
+      "Frond servers that take the devices' links for a cluster; list all",
+    )
+    .option("--fronts-only", "Close the members' port for devices, once all of those know a front")
     .option("--alias <host>", "A further name in the hub's certificate; can be repeated", repeated)
     .option(
       "--subjects <subject...>",
@@ -119,7 +123,7 @@ function addCreate(fleet: Command): void {
     )
     .option(
       "-f, --force",
-      "Pack a refused hub.conf, or change between one hub and a cluster, which starts with empty streams",
+      "Pack a refused hub.conf, close an address that devices may need, or change between one hub and a cluster, which starts with empty streams",
     )
     .addHelpText(
       "after",
@@ -129,6 +133,6 @@ certificate, and packs the current revocations.`,
     )
     .addHelpText("after", "\nExample:\n  frond fleet create acme --hub hub.example.com")
     .action(async (dir: string, flags: CreateFlags) =>
-      (await import("./create.ts")).create(dir, flags),
+      (await import("./create.ts")).create(readGlobals(create), dir, flags),
     );
 }

@@ -22,7 +22,6 @@ export const examineHubs: Examine = (configs, ofDevice) => {
   checkCluster(hubs);
   checkGateways(hubs);
   checkFleetSettings(hubs);
-  const findings = (): Finding[] => hubs.flatMap((hub) => hub.findings);
   // The doctor can only guess to which member a route leads.
   const routes = new Set<unknown>(
     configs.map(
@@ -32,21 +31,21 @@ export const examineHubs: Examine = (configs, ofDevice) => {
   );
   const harmful = [
     ...hubs.flatMap((hub) => hub.openings),
-    ...findings().filter(({ severity, place }) => severity === "error" && !routes.has(place)),
+    ...hubs
+      .flatMap((hub) => hub.findings)
+      .filter(({ severity, place }) => severity === "error" && !routes.has(place)),
   ];
   // The devices may run another text than the folder's, so a comparison with it proves nothing.
   for (const hub of hubs) {
     checkPair(device, hub);
     checkDomainPair(device, hub);
   }
-  return {
-    refusals: harmful.map(textOf),
+  return hubs.map(({ loaded: { warnings, origin }, openings, findings }) => ({
+    refusals: harmful.filter((one) => openings.includes(one) || findings.includes(one)).map(textOf),
     warnings: [
-      ...configs.flatMap(({ warnings }) => warnings.map(({ message }) => message)),
-      ...configs.flatMap(({ origin }) => findMistakes(origin.places).map(textOf)),
-      ...findings()
-        .filter((one) => one.severity !== "note" && !harmful.includes(one))
-        .map(textOf),
+      ...warnings.map(({ message }) => message),
+      ...findMistakes(origin.places).map(textOf),
+      ...findings.filter((one) => one.severity !== "note" && !harmful.includes(one)).map(textOf),
     ],
-  };
+  }));
 };

@@ -5,7 +5,12 @@ import type { Login } from "../../../../../server/fleet/trial-login.ts";
 import { CliError } from "../../../errors.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { outLine, warn } from "../../../text/output.ts";
-import { type Manifest, readArchive, SERVER_CONF } from "../../../../../office/setup/archive.ts";
+import {
+  isFront,
+  type Manifest,
+  readArchive,
+  SERVER_CONF,
+} from "../../../../../office/setup/archive.ts";
 import {
   applyInstall,
   checkInstall,
@@ -30,7 +35,7 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   if (archive.manifest.kind === "reader") return installReader(archive, dir, force);
   const { manifest } = archive;
   const options = optionsOf(archive, file);
-  const unit = dir === undefined ? new ServerUnit(manifest) : null;
+  const unit = dir === undefined ? new ServerUnit(manifest, options) : null;
   const layout = unit?.layout ?? new Layout(dir as string);
   const machine = { layout, service: unit, tryLogins, warn };
   const checked = await checkInstall(machine, archive, force);
@@ -60,6 +65,12 @@ export async function install(file: string, { dir, force = false }: InstallFlags
     printStep("Read it at the office:", `frond --context ${fleet} fleet readings ${name}`);
   } else if (isRepeat)
     printStep(`${then} check the devices at the office:`, `frond --context ${fleet} fleet`);
+  else if (isFront(manifest))
+    printStep(
+      `${then} add devices at the office when all members run, or give the installed ones this front's address:`,
+      `frond fleet issue ${fleet} NAME...`,
+      `frond fleet push ${fleet} '*' --no-wait`,
+    );
   else {
     const when = manifest.kind === "member" ? ", when all members run" : "";
     printStep(`${then} add devices at the office${when}:`, `frond fleet issue ${fleet} NAME...`);

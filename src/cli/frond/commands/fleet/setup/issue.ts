@@ -2,6 +2,7 @@
 import type { InitReport } from "../../../../../office/manager/index.ts";
 import { counted, someOf } from "../../../../../office/manager/words.ts";
 import type { FleetFolder } from "../../../../../office/setup/folder.ts";
+import { tellHubOfFronts } from "../../../../../office/setup/fronts.ts";
 import {
   archiveOf,
   ensureStreams,
@@ -37,6 +38,7 @@ export function issue(
     if (wanted.length > 0)
       await atHub(globals, folder, async (fleet) => {
         printStreams(await ensureStreams(fleet, folder.record));
+        await tellHubOfFronts(fleet, folder.record, warn);
         printIssued(plan, await withProgress(fleet, issueDevices(fleet, plan, force)));
       });
     if (replace || users.revoked.length === 0) return;

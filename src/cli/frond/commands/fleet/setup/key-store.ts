@@ -5,15 +5,18 @@ import { membersOf } from "../../../../../auth/claims/members.ts";
 import { credsText } from "../../../../../auth/keys/creds-text.ts";
 import type { FleetFolder } from "../../../../../office/setup/folder.ts";
 import type { FleetAccount, Permissions, Users } from "../../../../../office/setup/office.ts";
-import { crypto, NscStore } from "../../../client/nsc-store.ts";
+import { crypto, type Entry, NscStore } from "../../../client/nsc-store.ts";
 import { CliError } from "../../../errors.ts";
-import { addAccount, DEVICE_ROLE } from "../../auth/account.ts";
+import { addAccount, changeAccount, DEVICE_ROLE } from "../../auth/account.ts";
+import { scopeOf, signingKeys } from "../../auth/claims.ts";
 import { type Place, userIssuer } from "../../auth/issuer.ts";
 import { checkLetterCase, credsOf, sortUsers } from "../../auth/many-users.ts";
 import { addOperator, configText } from "../../auth/operator.ts";
-import { revokedAt } from "../../auth/revocation.ts";
+import { revokedAt, waitForLaterDate } from "../../auth/revocation.ts";
 
 const LOGINS_AT_ONCE = 100;
+const TYPES = "allowed_connection_types";
+const LINK_TYPES: readonly unknown[] = ["LEAFNODE", "LEAFNODE_WS"];
 
 export function ensureAccount(name: string): string {
   const store = new NscStore();
@@ -33,6 +36,29 @@ export function placeOfFleet({ dir, record }: FleetFolder): Place {
     );
   return { store, operator: store.operator(record.name), account };
 }
+
+/** The role's template decides for all of its users, so this also covers the logins that devices already have. */
+export async function restrictDevicesToLinks(folder: FleetFolder): Promise<void> {
+  const { store, operator, account } = placeOfFleet(folder);
+  const before = signingKeys(account.token);
+  const keys = before.map((key) => {
+    const scope = membersOf(key);
+    const template = membersOf(scope["template"]);
+    if (scope["role"] !== DEVICE_ROLE || typesOf(template).length > 0) return key;
+    return { ...scope, template: { ...template, [TYPES]: LINK_TYPES } };
+  });
+  if (isDeepStrictEqual(keys, before)) return;
+  if (folder.record.packed > 0) await waitForLaterDate(account);
+  changeAccount(store, operator, account, { signing_keys: keys });
+}
+
+/** Whether the users of this signing key can log in only at a port for leaf nodes. */
+export function isOnlyForLinks(account: Entry, issuer: string): boolean {
+  const types = typesOf(scopeOf(account, issuer)?.template);
+  return types.length > 0 && types.every((type) => LINK_TYPES.includes(type));
+}
+
+const typesOf = (template: unknown): unknown[] => [membersOf(template)[TYPES] ?? []].flat();
 
 export function accountOf(folder: FleetFolder): FleetAccount {
   const place = placeOfFleet(folder);

@@ -22,7 +22,7 @@ import { warn } from "../../../text/output.ts";
 import type { Globals } from "../../../globals.ts";
 import { checkName } from "../../auth/claims.ts";
 import { withManager } from "../streams/manager.ts";
-import { accountOf, ensureAccount } from "./key-store.ts";
+import { accountOf, ensureAccount, restrictDevicesToLinks } from "./key-store.ts";
 
 const RETRY_PAUSE = 500;
 
@@ -33,6 +33,7 @@ export const officeOf = (dir: string): Office => ({
   checkUserName: checkName,
   ensureAccount,
   accountOf,
+  restrictDevicesToLinks,
   saveContext,
 });
 

@@ -2,6 +2,7 @@
 import type { FleetManager } from "../../../../../office/manager/index.ts";
 import { counted } from "../../../../../office/manager/words.ts";
 import { FleetFolder } from "../../../../../office/setup/folder.ts";
+import { tellHubOfFronts } from "../../../../../office/setup/fronts.ts";
 import { pastFullQueues } from "../../../../../office/setup/push/clearance.ts";
 import { isOpen } from "../../../../../office/setup/push/plan.ts";
 import {
@@ -36,6 +37,7 @@ export function push(
       flags,
     );
     process.stderr.write(`Sent the serial ${serial} to ${counted(sent, "device")}\n`);
+    await tellHubOfFronts(fleet, FleetFolder.open(dir).record, office.warn);
     const rows = [...known];
     await pastFullQueues(
       { api: fleet.api, warn: office.warn, force: flags.force === true },

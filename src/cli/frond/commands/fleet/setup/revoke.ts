@@ -1,6 +1,5 @@
 /** `frond fleet revoke`: revokes in the key store, then in the hub's archives, and then at the hub. */
 import { existsSync } from "node:fs";
-import { basename } from "node:path";
 import { decoratedJwt, isKeyId, unverifiedClaims } from "../../../../../auth/index.ts";
 import { printable } from "../../../../../core/index.ts";
 import { counted, someOf } from "../../../../../office/manager/words.ts";
@@ -15,15 +14,12 @@ import { outLine, warn } from "../../../text/output.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { changeAccount } from "../../auth/account.ts";
 import { membersOf } from "../../auth/claims.ts";
-import { type RevokedUser, revocationsWith, waitForLaterDate } from "../../auth/revocation.ts";
-import { isLocal } from "../../doctor/ports.ts";
+import { revocationsWith, waitForLaterDate } from "../../auth/revocation.ts";
 import { accountOf, placeOfFleet } from "./key-store.ts";
-import { printStep } from "./next-steps.ts";
+import { installCommands, isOnThisMachine, printStep } from "./next-steps.ts";
 import { officeOf } from "./office.ts";
-import { type NamedKey, type NotSaved, pushRevocations } from "./revocation-push.ts";
-
-/** `name` is the word that the user gave, which may be the key. */
-type Chosen = RevokedUser & NamedKey;
+import { pushRevocations } from "./revocation-push.ts";
+import type { Chosen, NamedKey, NotSaved } from "./revocation-requests.ts";
 
 const OLDER_STORE = "the key store has an older account than the hub's archives";
 
@@ -127,11 +123,15 @@ function otherKeysText(
 }
 
 function doneText(folder: FleetFolder, users: readonly Chosen[]): string {
+  const { fronts } = folder.record;
   if (users.length > 0)
-    return `Revoked ${namesOf(users)}. The hub refuses ${users.length === 1 ? "it" : "them"}, also after a restart. Back up the key store.`;
+    return `Revoked ${namesOf(users)}. ${fronts ? "Every front" : "The hub"} refuses ${users.length === 1 ? "it" : "them"}, also after a restart. Back up the key store.`;
   const { revocations } = placeOfFleet(folder).account.token.nats;
   const { length } = Object.keys(membersOf(revocations));
-  return `The key store has ${counted(length, "revocation")}${length === 0 ? "" : ", which the hub enforces and has stored"}.`;
+  const where = fronts
+    ? ", which every front enforces and has stored. A revoked reader also needs the members' archives"
+    : ", which the hub enforces and has stored";
+  return `The key store has ${counted(length, "revocation")}${length === 0 ? "" : where}.`;
 }
 
 const namesOf = (users: readonly Chosen[]): string => someOf(users.map(({ name }) => name));
@@ -140,27 +140,23 @@ const createCommand = ({ dir }: FleetFolder): string => `frond fleet create ${sh
 function printRemainingStep(
   folder: FleetFolder,
   users: readonly Chosen[],
-  { mayPass, lacksSetting }: NotSaved,
+  { mayPass, lacksSetting, machines = machinesOf(folder.record) }: NotSaved,
   lacksArchives: boolean,
 ): void {
   const { record, dir } = folder;
   if (users.length > 0)
     outLine(`Saved the revocation of ${namesOf(users)} in the key store. Back up the key store.`);
   if (lacksArchives) printStep("First write the hub's archives:", createCommand(folder));
-  const paths = machinesOf(record).map((hub) => archiveOf(folder, hub));
-  if (record.hubs.every(({ host }) => isLocal(host)))
-    printStep(
-      "To finish, install the hub's archive, and reload the hub with the signal HUP:",
-      ...paths.map(
-        (path, i) =>
-          `frond fleet install ${shellWord(path)} --dir hub${isCluster(record) ? `-${i + 1}` : ""}`,
-      ),
-    );
-  else
-    printStep(
-      `To finish, copy ${isCluster(record) ? `each archive in ${folder.path("hubs")} to its machine` : `${paths.join("")} to the hub`}, and run there:`,
-      ...paths.map((path) => `sudo frond fleet install ${shellWord(basename(path))}`),
-    );
+  const paths = machines.map((hub) => archiveOf(folder, hub));
+  const what = isCluster(record)
+    ? `${record.fronts ? "each of these archives" : "each archive"} in ${folder.path("hubs")} to its machine`
+    : `${paths.join("")} to the hub`;
+  printStep(
+    isOnThisMachine(record)
+      ? "To finish, install the hub's archive, and reload the hub with the signal HUP:"
+      : `To finish, copy ${what}, and run there:`,
+    ...installCommands(folder, machines),
+  );
   if (mayPass)
     printStep("Or remove the cause, and send it again:", `frond fleet revoke ${shellWord(dir)}`);
   if (lacksSetting)

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Options } from "../../../../../config/index.ts";
-import { printable } from "../../../../../core/index.ts";
+import { atLeast, printable } from "../../../../../core/index.ts";
 import { writeAtomicallySync } from "../../../../../server/node/files/atomic-write.ts";
 import { removeDurably } from "../../../../../server/node/files/durable-folders.ts";
 import { monitoringUrl, ownCertificate } from "../../../../own-address.ts";
@@ -12,11 +12,21 @@ import { getEndpoint } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
 import { warn } from "../../../text/output.ts";
 import { systemUser } from "../../doctor/service.ts";
-import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "../../../../../office/setup/archive.ts";
+import {
+  DEVICE_CONF,
+  isFront,
+  MANIFEST,
+  type Manifest,
+  UNIT,
+} from "../../../../../office/setup/archive.ts";
 import type { Service } from "../../../../../office/setup/install/install.ts";
 import { hasPrivilegedPort } from "../../../../../office/setup/install/listeners.ts";
 import { Layout } from "../../../../../office/setup/install/layout.ts";
-import { NATS_SERVER_UNIT, PRIVILEGED_PORTS } from "../../../../../office/setup/templates.ts";
+import {
+  FRONTS_NATS_VERSION,
+  NATS_SERVER_UNIT,
+  PRIVILEGED_PORTS,
+} from "../../../../../office/setup/templates.ts";
 
 const [POLL, RELOAD_TIME, START_TIME, SETTLE_TIME] = [200, 10_000, 30_000, 2000];
 const OR_FOLDER = "or install into a folder with --dir FOLDER";
@@ -42,11 +52,13 @@ export class ServerUnit implements Service {
   #replaced: Map<string, string | null> | null = null;
 
   /** Throws if the machine lacks something. A single hub stays with nats-server if it was unpacked for it. */
-  constructor({ kind }: Manifest) {
+  constructor(manifest: Manifest, options: Options) {
     if (process.platform !== "linux" || process.geteuid?.() !== 0)
       throw new CliError(`this needs root on Linux with systemd: use sudo, ${OR_FOLDER}`);
-    const usesNats = kind === "member" || (kind === "hub" && existsSync(`/etc/nats/${MANIFEST}`));
-    if (usesNats) prepareNatsServer();
+    const isSingleHub = manifest.kind === "hub" && !isFront(manifest);
+    const usesNats =
+      manifest.kind === "member" || (isSingleHub && existsSync(`/etc/nats/${MANIFEST}`));
+    if (usesNats) prepareNatsServer(options);
     const name = usesNats ? "nats" : "frond";
     const user = systemUser(name);
     if (user === null)
@@ -137,12 +149,22 @@ async function natsServerStarts(options: Options | null): Promise<boolean> {
   return false;
 }
 
-function prepareNatsServer(): void {
-  const { isOk, text } = run("nats-server", "--version");
-  if (!isOk || /v2\.(\d|1[01])\./.test(text))
+/** Throws unless the output of `nats-server --version` shows a server that accepts the options. Null stands for none. */
+export function checkNatsVersion(text: string | null, { jetstream }: Options): void {
+  const [oldest, reason] =
+    jetstream.limits.defaultMaxConsumers < 0
+      ? [FRONTS_NATS_VERSION, ". Older versions do not start with default_max_consumers"]
+      : ["2.12", ""];
+  const version = /v(\d+\.\d+\.\d+)/.exec(text ?? "")?.[1];
+  if (text === null || (version !== undefined && !atLeast(version, `${oldest}.0`)))
     throw new CliError(
-      `this hub needs nats-server 2.12 or newer on the PATH, and found ${isOk ? text : "none"}`,
+      `this hub needs nats-server ${oldest} or newer on the PATH, and found ${text ?? "none"}${reason}`,
     );
+}
+
+function prepareNatsServer(options: Options): void {
+  const { isOk, text } = run("nats-server", "--version");
+  checkNatsVersion(isOk ? text : null, options);
   if (/v2\.12\.[0-6]\b/.test(text))
     warn(`${text} has security faults: upgrade it to 2.12.7 or newer`);
   if (isActive("frond") && !existsSync(`/var/lib/frond/${DEVICE_CONF}`) && !isActive("nats-server"))

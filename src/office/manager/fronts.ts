@@ -1,0 +1,80 @@
+/** What an ordinary login can learn about a fleet's fronts: whether the cluster has any, and which of them answer. */
+import { FRONT } from "../../config/index.ts";
+import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
+import { type Problem, problemOf } from "../../fleet/contract/problems.ts";
+import { MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
+import type { JetStreamApi, StreamConfig } from "./api.ts";
+import { someOf } from "./words.ts";
+
+/** In the `server_tags` of each member whose `default_max_consumers` is -1. No API shows that option itself to an account. */
+export const BEHIND_FRONTS_TAG = "behind-fronts";
+/** In the metadata of the command stream: the fronts' server names, separated by spaces. */
+const FRONTS_KEY = "frond.fronts";
+/** A front that is down must not hold up the list for a whole timeout. */
+const MAX_ANSWER_TIME = 3000;
+
+interface Server {
+  readonly name?: string;
+  readonly tags?: readonly string[];
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+
+/** Yields each server of the cluster as it answers, and none if the login may not ask. */
+async function* servers({ nc, timeout }: JetStreamApi): AsyncGenerator<Server> {
+  try {
+    const maxWait = Math.min(timeout, MAX_ANSWER_TIME) + (await nc.rtt());
+    const request = JSON.stringify({ include_unused: true });
+    for await (const msg of await nc.requestMany("$SYS.REQ.ACCOUNT.PING.STATZ", request, {
+      maxWait,
+    }))
+      yield msg.json<{ server?: Server }>().server ?? {};
+  } catch {
+    // The caller goes on with the answers so far.
+  }
+}
+
+/** The first member to answer stands for all, so that no cluster waits for a silent one. */
+export async function isBehindFronts(api: JetStreamApi): Promise<boolean> {
+  if (!api.nc.info?.cluster) return false;
+  for await (const { tags, metadata } of servers(api))
+    if (metadata?.[FRONT] === undefined) return tags?.includes(BEHIND_FRONTS_TAG) === true;
+  return false;
+}
+
+/**
+ * The change of the command stream behind fronts. With any limit, nats-server counts the existing
+ * consumers for each new one. A limit that the user has chosen stays.
+ */
+export const withoutConsumerLimit = ({ max_consumers }: StreamConfig): Partial<StreamConfig> =>
+  max_consumers === MAX_CONSUMERS ? { max_consumers: -1 } : {};
+
+/** Tells the lists of all logins which fronts to expect. */
+export async function recordFronts(api: JetStreamApi, names: readonly string[]): Promise<void> {
+  const { config } = await api.existingStream(COMMANDS_STREAM);
+  const wanted = {
+    ...config,
+    ...((await isBehindFronts(api)) && withoutConsumerLimit(config)),
+    metadata: { ...config.metadata, [FRONTS_KEY]: names.join(" ") },
+  };
+  if (JSON.stringify(wanted) !== JSON.stringify(config)) await api.updateStream(wanted);
+}
+
+export async function frontProblems(
+  api: JetStreamApi,
+  { metadata }: StreamConfig,
+): Promise<Problem[]> {
+  const names = metadata?.[FRONTS_KEY]?.split(" ") ?? [];
+  if (names.length === 0) return [];
+  const missing = new Set(names);
+  let mayAsk = false;
+  for await (const { name = "" } of servers(api)) {
+    mayAsk = true;
+    missing.delete(name);
+    if (missing.size === 0) return [];
+  }
+  if (!mayAsk) return [];
+  const which = someOf([...missing]);
+  const text = missing.size === 1 ? `The front ${which} does` : `The fronts ${which} do`;
+  const left = `${names.length - missing.size} of ${names.length}`;
+  return [problemOf("front_missing", `${text} not answer, which leaves ${left}`)];
+}
