@@ -120,6 +120,23 @@ test("a pause with a full feed does not repeat the backlog of a client with two 
   deepEqual(repeatsOf(worker), [1]);
 });
 
+test("a client gets no repeat while it has unread output", async (t) => {
+  const site = await MqttSite.start(t, [], WINDOW, `${GENERATED}\nwrite_deadline: "10m"`);
+  const worker = await site.worker("hub", "job", 0);
+  worker.skips = 1;
+  const jobs = await site.publish(FEED - 1);
+  await run(SECOND);
+  const resume = worker.stall();
+  jobs.push(...(await site.publish(1)));
+  await run(65 * SECOND);
+  resume();
+  await run(SECOND);
+  deepEqual([worker.got, site.logged(WARNING)], [jobs, []]);
+  jobs.push(...(await site.publish(1)));
+  await run(35 * SECOND);
+  deepEqual([worker.held, repeatsOf(worker)], [jobs, [1]]);
+});
+
 test("an MQTT 3 client that also skips the repeat gets further ones, and the log names it once", async (t) => {
   const site = await MqttSite.start(t, [], WINDOW, GENERATED);
   const worker = await site.worker("hub", "job", 0, SESSION);

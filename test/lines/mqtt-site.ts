@@ -155,6 +155,11 @@ export class Worker {
     this.#client.send(mqtt.packet(0x40, mqtt.u16(job)));
   }
 
+  /** Stops reading its socket until the returned function is called. */
+  stall(): () => void {
+    return this.#client.stall();
+  }
+
   leave(): void {
     this.#hasLeft = true;
     this.#client.drop();

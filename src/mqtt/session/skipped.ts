@@ -8,6 +8,9 @@
  * Only the oldest message of a full feed blocks it. If the client has skipped that one, an MQTT 3 client gets it
  * again, and then after each further `ack_wait` without a change. MQTT 5 forbids that repeat. The log has one
  * warning if a client cannot get the repeat, or skips it too.
+ *
+ * When the next skipped message becomes the oldest, it waits for `NEXT_WAIT` without a change. A client that had
+ * only paused acknowledges it in that time, and one that has skipped many does not wait `ack_wait` for each.
  */
 import { goQuote, latin1, type Latin1, type Millis, type Timer } from "../../core/index.ts";
 import type { Context } from "../host.ts";
@@ -17,7 +20,7 @@ import type { Outgoing } from "./outgoing.ts";
 
 type Client = Recipient & { readonly clientId: Latin1 };
 
-/** The share of `ack_wait` in which a client that had only paused can acknowledge its next message. */
+/** A fraction of `ack_wait`: 2 s by default. */
 const NEXT_WAIT = 1 / 15;
 
 export class SkippedMessages {

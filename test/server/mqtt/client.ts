@@ -74,6 +74,8 @@ export class Client {
   readonly v5: boolean;
   send: (text: string) => void = () => {};
   drop: () => void = () => {};
+  /** Stops reading, as with a full socket, until the returned function is called. */
+  stall: () => () => void = () => () => {};
   readonly #packets: { first: number; body: string }[] = [];
   #unread = "";
   #lastId = 0;
@@ -84,11 +86,16 @@ export class Client {
 
   static open({ inner }: Server, v5 = false): Client {
     const client = new Client(v5);
-    const write = (frame: Uint8Array): number => (client.take(frame), 0);
+    let held: Buffer | null = null;
+    const writev = (frames: Uint8Array[]): number => {
+      if (held === null) for (const frame of frames) client.take(frame);
+      else held = Buffer.concat([held, ...frames]);
+      return held?.length ?? 0;
+    };
     const close = (): void => void (client.isClosed = true);
     const wire = {
-      write,
-      writev: (frames: Uint8Array[]) => (frames.forEach(write), 0),
+      write: (frame: Uint8Array) => writev([frame]),
+      writev,
       pause() {},
       resume() {},
       end: close,
@@ -99,6 +106,14 @@ export class Client {
     const { id } = inner.openLink("client", new Connection(wire as never, inner.hub), place);
     client.send = (text) => inner.hub.received(id, Buffer.from(text, "latin1"));
     client.drop = () => inner.hub.gone(id, null);
+    client.stall = () => {
+      held = Buffer.alloc(0);
+      return () => {
+        if (held !== null) client.take(held);
+        held = null;
+        inner.hub.drained(id, 0);
+      };
+    };
     return client;
   }
 
