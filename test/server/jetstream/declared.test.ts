@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
+import { utf8ToLatin1 } from "../../../src/core/index.ts";
+import { send } from "../../../src/jetstream/index.ts";
 import { startServer } from "../../../src/server/index.ts";
 import { testServer } from "../../../src/testing/public.ts";
 import { Key } from "../../auth/fixtures.ts";
@@ -231,6 +233,28 @@ test("streams trade subjects and room in one edit, in any order", async (t) => {
   // C does not get the subject, so its room goes to D.
   const entries = [entry("C", "a", 100), entry("D", "d", 100), entry("B", "c", 401)];
   deepEqual(Object.keys(await site.edit(file(...entries))), ["B", "C"]);
+});
+
+test("a message that is queued while two streams trade its subject is stored once", async (t) => {
+  const file = (a: string, b: string) =>
+    streams(`{ name: A, subjects: [${a}] }`, `{ name: B, subjects: [${b}] }`);
+  const site = await DeclaredSite.start(t, file("a", "b"));
+  const { inner } = site.server;
+  const { declared, host } = inner.jetstream.service ?? {};
+  ok(declared && host);
+  // A fleet's push holds the streams in the same way, until its file is saved.
+  const trade = declared.hold();
+  await site.edit(file("b", "a"));
+  const bus = host.busOf(inner.engine.global);
+  // While JetStream is running, both the trade and the message must wait, and the trade is first.
+  inner.drive(() =>
+    host.port.run(() => {
+      trade();
+      send(bus, utf8ToLatin1("a"), "queued");
+    }),
+  );
+  const next = await site.client.put("a", "next");
+  deepEqual([await site.messages("A"), next["stream"], next["seq"]], [1, "B", 1]);
 });
 
 test("nothing is created over an offline stream", async (t) => {
