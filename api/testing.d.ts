@@ -889,6 +889,7 @@ interface Alarm {
     readonly order: number;
     fire: (() => void) | null;
 }
+/** @deprecated Outside Frond, use `virtualCluster`, whose `run` advances the time. */
 declare class VirtualClock {
     #private;
     now: number;
@@ -914,6 +915,7 @@ declare class VirtualClock {
 /**
  * A seeded generator of random values (mulberry32). The same seed gives the same run on every
  * machine, which is what makes a failing simulation or fuzz run replayable.
+ * @deprecated Outside Frond, give `virtualCluster` a `seed`, or use a generator of your own.
  */
 declare class Random {
     #private;
@@ -971,7 +973,6 @@ interface LineOptions {
     /** The probability that a read is split at a random point. */
     readonly splitChance: number;
 }
-declare const FAST_LINE: LineOptions;
 interface SocketHandler {
     /** `owned`: the bytes stay as they are after the call. */
     data(chunk: Uint8Array, owned: boolean): void;
@@ -1026,7 +1027,10 @@ declare class SimSocket {
     gotEnd(): void;
     gotDrain(queued: number): void;
 }
-/** Both ends of a simulated connection, with methods to inject faults. */
+/**
+ * Both ends of a simulated connection, with methods to inject faults.
+ * @deprecated Outside Frond, use `virtualCluster` or `FaultProxy`.
+ */
 declare class SimConnection {
     #private;
     readonly a: SimSocket;
@@ -1274,7 +1278,10 @@ declare class Simulation$1 {
     /** Closes all clients and then all links, and checks for leaks after each stage. */
     checkTeardown(): void;
 }
-/** The error of a failed simulation. Its message names the seed. */
+/**
+ * The error of a failed simulation. Its message names the seed.
+ * @deprecated Outside Frond, catch it as an `Error`.
+ */
 declare class SimulationError extends Error {
     readonly seed: number;
     readonly faults: readonly string[];
@@ -1487,11 +1494,16 @@ declare const Simulation: typeof Simulation$1;
 type Simulation = Simulation$1;
 /** @deprecated Use `testLeaf`, or `virtualCluster({ leaves: 1 })`. */
 declare const linkPair: typeof linkPair$1;
+/** @deprecated Only `Simulation` and `linkPair` take it. Use `virtualCluster`. */
+declare const FAST_LINE: LineOptions;
 interface SwarmInput extends Pick<SwarmInput$1, "seed" | "shape" | "servers" | "unrest" | "log"> {
     /** Loses a delivery now and then, so that the run must fail. */
     readonly canary?: boolean;
 }
-/** Runs a random system with random faults on virtual time. Throws if an invariant breaks. */
+/**
+ * Runs a random system with random faults on virtual time. Throws if an invariant breaks.
+ * @deprecated It tests only Frond itself. Test your own system with `virtualCluster`.
+ */
 declare function runSwarm({ canary, ...input }: SwarmInput): SwarmReport;
 
 export { FAST_LINE, FaultProxy, Random, SimConnection, Simulation, SimulationError, VirtualClock, linkPair, runSwarm, startServer, testCluster, testLeaf, testServer, testSuperCluster, virtualCluster };

@@ -7,7 +7,6 @@ export type { Server, StartOptions } from "../server/index.ts";
 export {
   type Alarm,
   type ClientInput,
-  FAST_LINE,
   type LineOptions,
   type LinkPair,
   type LinkPairInput,
@@ -37,6 +36,9 @@ export type Simulation = testing.Simulation;
 /** @deprecated Use `testLeaf`, or `virtualCluster({ leaves: 1 })`. */
 export const linkPair: typeof testing.linkPair = testing.linkPair;
 
+/** @deprecated Only `Simulation` and `linkPair` take it. Use `virtualCluster`. */
+export const FAST_LINE: testing.LineOptions = testing.FAST_LINE;
+
 export interface SwarmInput extends Pick<
   testing.SwarmInput,
   "seed" | "shape" | "servers" | "unrest" | "log"
@@ -45,7 +47,10 @@ export interface SwarmInput extends Pick<
   readonly canary?: boolean;
 }
 
-/** Runs a random system with random faults on virtual time. Throws if an invariant breaks. */
+/**
+ * Runs a random system with random faults on virtual time. Throws if an invariant breaks.
+ * @deprecated It tests only Frond itself. Test your own system with `virtualCluster`.
+ */
 export function runSwarm({ canary = false, ...input }: SwarmInput): testing.SwarmReport {
   return testing.runSwarm(canary ? { ...input, canary: "loss" } : input);
 }

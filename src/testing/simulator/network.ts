@@ -307,7 +307,10 @@ export class SimSocket {
   }
 }
 
-/** Both ends of a simulated connection, with methods to inject faults. */
+/**
+ * Both ends of a simulated connection, with methods to inject faults.
+ * @deprecated Outside Frond, use `virtualCluster` or `FaultProxy`.
+ */
 export class SimConnection {
   readonly a: SimSocket;
   readonly b: SimSocket;
