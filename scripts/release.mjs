@@ -16,6 +16,13 @@ const folder = join(build, "release");
 /** @type {{ version: string }} */
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
+if (!/^\d+\.\d+\.\d+$/.test(version)) {
+  console.error(
+    `the version "${version}" in package.json has a suffix: use three numbers. dpkg sorts 1.0.0-rc.1 above 1.0.0, so a device would never take the release`,
+  );
+  process.exit(2);
+}
+
 const [tag = `v${version}`] = process.argv.slice(2);
 if (tag !== `v${version}`) {
   console.error(`the tag "${tag}" does not match the version in package.json: use v${version}`);
