@@ -2305,9 +2305,7 @@ declare class Server {
      * as in `accounts: { OLD: null }`. The listeners' certificate files are read again; a
      * `configFile` is not. Rejects, and changes nothing, if an option cannot change at run time.
      *
-     * `authenticate` is asked again about its connections only if the update is empty, passes
-     * `authenticate`, or changes the configured users, the list of accounts or `allowedAlgorithms`.
-     * A leaf node that it refuses is disconnected only by an empty update or a different hook.
+     * To make `authenticate` check all of its connections again, call `update({})`.
      */
     update(changes: OptionChanges | StartOptions): Promise<void>;
     /**
