@@ -38,26 +38,37 @@ function sensor(host: string, command: string): number | null {
   return spawnSync("ip", args, { cwd: root }).status;
 }
 
-/** Follows "A sensor on the local network", and returns its commands for the plain and the TLS port. */
-async function addSensorPorts(): Promise<string[]> {
-  const guide = textOf("docs/fleets.md");
-  const [ports = "", users = "", place = "", publish = ""] = [
-    /^no_auth_user[^`]*/m,
-    /^authorization \{ users[^`]*/m,
-    /sudo install [^`]*/,
-    /^mosquitto_pub -h 192[^`]*/m,
-  ].map((one) => one.exec(guide)?.[0]);
+/** "A sensor on the local network" in the manual of 0.11.0. Users' files still have this line. */
+const SINGLE_PORT = {
+  line: 'mqtt { listen: "0.0.0.0:1883", authorization { user: sensor, password: "choose-a-password" } }',
+  publish:
+    "mosquitto_pub -h pump-1.example.com -u sensor -P choose-a-password -t tank/level -m 4.2",
+};
+
+const ofGuide = (block: RegExp): string => block.exec(textOf("docs/fleets.md"))?.[0] ?? "";
+const USERS = /^authorization \{ users[^`]*/m;
+const PUBLISH = /^mosquitto_pub -h 192[^`]*/m;
+const withLogin = (command: string, login: string) => command.replace(/-u \S+ -P \S+/, login);
+
+/** Replaces the `mqtt` line of `device-ports.conf`, and installs the result on pump-1. */
+async function installPorts(lines: string): Promise<void> {
   const file = join(hub.root, "home/office/acme/device-ports.conf");
-  writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, ports + users));
-  // This fleet's only device gets the ports, so a push may bring it users.
-  appendFileSync(join(hub.root, "home/office/acme/device.conf"), users);
-  equal(sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/mqtt-ports.md"))?.[0] ?? ""), 0);
-  copyFileSync(join(device.root, "sensors.pem"), join(clone.root, "sensors.pem"));
-  await on(device, place);
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, lines));
   await office("frond fleet issue acme pump-1");
   copy("acme/devices/pump-1.tar", device);
   await on(device, "frond fleet install pump-1.tar");
-  return publish.trim().split("\n");
+}
+
+let readings = 0;
+
+/** Runs a `mosquitto_pub` with a new value, and waits until the office has that value from the device. */
+async function arrives(host: string, command: string, from = "pump-1"): Promise<void> {
+  const value = `7.7${++readings}5`;
+  equal(sensor(host, command.replace(/-m \S+/, `-m ${value}`)), 0, command);
+  await officeSees(
+    `frond --context acme fleet readings ${from}`,
+    new RegExp(value.replace(".", "\\.")),
+  );
 }
 
 describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200_000 }, () => {
@@ -92,28 +103,36 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     );
   });
 
+  test("with the single port of 0.11.0's guide, every MQTT client needs the password", async () => {
+    const { line, publish } = SINGLE_PORT;
+    await installPorts(line);
+    await arrives("pump-2", publish);
+    await arrives("pump-1", publish.replace(/-h \S+/, ""));
+    for (const host of ["pump-1", "pump-2"])
+      for (const login of ["", "-u sensor -P wrong"])
+        equal(sensor(host, withLogin(publish, login)), NOT_AUTHORIZED, login);
+    await on(device, "frond --no-context publish tank.level 6.125");
+    await officeSees("frond --context acme fleet readings pump-1", /6\.125/);
+    match(await office("sed -i s/8d/9d/ acme/device.conf; frond fleet push acme pump-1"), /1 done/);
+    await arrives("pump-2", publish);
+  });
+
   test("the guide's sensors use a plain port and a TLS port, and only they need a password", async () => {
-    const [plain = "", secure = ""] = await addSensorPorts();
+    equal(sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/mqtt-ports.md"))?.[0] ?? ""), 0);
+    copyFileSync(join(device.root, "sensors.pem"), join(clone.root, "sensors.pem"));
+    await on(device, ofGuide(/sudo install [^`]*/));
+    await installPorts(ofGuide(/^no_auth_user[^`]*/m) + ofGuide(USERS));
+    const [plain = "", secure = ""] = ofGuide(PUBLISH).split("\n");
     // The sensors' network gets its address after the server has started.
     equal(sensor("pump-2", "ip address add 192.168.7.2/24 dev eth0"), 0);
     equal(sensor("pump-1", "ip address add 192.168.7.1/24 dev eth0"), 0);
     await until("the plain port", () => sensor("pump-2", plain) === 0);
-    const commands = [
-      ["pump-2", plain],
-      ["pump-2", secure],
-      ["pump-1", "mosquitto_pub -t tank/level -m 4.2"],
-    ] as const;
-    for (const [i, [host, command]] of commands.entries()) {
-      equal(sensor(host, command.replace(/-m \S+/, `-m 7.7${i}5`)), 0, command);
-      await officeSees("frond --context acme fleet readings pump-1", new RegExp(`7\\.7${i}5`));
-    }
-    for (const command of [plain, secure])
+    for (const command of [plain, secure]) {
+      await arrives("pump-2", command);
       for (const login of ["", "-u local", "-u meter -P wrong"])
-        equal(sensor("pump-2", command.replace(/-u \S+ -P \S+/, login)), NOT_AUTHORIZED, login);
-    const added = "sed -i 's/{ user: local }/&, { user: probe, password: new }/' acme/device.conf";
-    match(await office(`${added}; frond fleet push acme pump-1`), /1 done/);
-    await on(device, "systemctl reload frond");
-    equal(sensor("pump-2", secure.replace(/-u \S+ -P \S+/, "-u probe -P new")), 0);
+        equal(sensor("pump-2", withLogin(command, login)), NOT_AUTHORIZED, login);
+    }
+    await arrives("pump-1", "mosquitto_pub -t tank/level -m 4.2");
     match(await on(device, "frond doctor -c /etc/frond/server.conf"), /:8883 .*needs a login/);
   });
 
@@ -125,6 +144,21 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     await clone.reboot();
     await officeSees("frond --context acme fleet", /2 online/);
     equal(await on(clone, "ls /boot/firmware"), "");
+  });
+
+  test("a push after the guide's steps leaves the other device's programs logged in", async () => {
+    match(await office("sed -i s/9d/7d/ acme/device.conf; frond fleet push acme '*'"), /2 done/);
+    await arrives("pump-2", "mosquitto_pub -t tank/level -m 4.2", "pump-2");
+  });
+
+  test("users in device.conf replace those of device-ports.conf, so a push can add a sensor", async () => {
+    const users = ofGuide(USERS).replace("{ user: local }", "$&, { user: probe, password: new }");
+    appendFileSync(join(hub.root, "home/office/acme/device.conf"), users);
+    match(await office("frond fleet push acme pump-1"), /1 done/);
+    await on(device, "systemctl reload frond");
+    const [, secure = ""] = ofGuide(PUBLISH).split("\n");
+    await arrives("pump-2", withLogin(secure, "-u probe -P new"));
+    await arrives("pump-1", "mosquitto_pub -t tank/level -m 4.2");
   });
 
   test("the unit of the pages starts while the hub is down, and serves once it is back", async () => {
