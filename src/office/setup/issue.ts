@@ -13,6 +13,7 @@ import { SetupError } from "./errors.ts";
 import { DEVICE_CREDS, readArchive, writeArchive } from "./archive.ts";
 import { DeviceConfig } from "./device-config.ts";
 import { FleetFolder, withLock } from "./folder.ts";
+import { lostKeysWarning } from "./lost-keys.ts";
 import {
   type FleetAccount,
   type Office,
@@ -30,11 +31,13 @@ const PARALLEL_WRITES = 16;
 export interface IssuePlan {
   readonly folder: FleetFolder;
   readonly config: DeviceConfig;
+  readonly account: FleetAccount;
   readonly users: Users;
   /** The names that get an archive. */
   readonly wanted: readonly string[];
   /** Null if revoked names are left out. */
   readonly replaceKeys: ReplaceKeys | null;
+  readonly warn: Office["warn"];
 }
 
 export interface IssueReport {
@@ -63,18 +66,23 @@ export function withIssuePlan<T>(
     for (const name of [...users.missing, ...users.revoked])
       if (!skipped.has(name)) await checkNoKeyIsLost(archiveOf(folder, name), account);
     for (const name of users.revoked) rmSync(archiveOf(folder, name), { force: true });
-    return work({ folder, config, users, wanted, replaceKeys });
+    return work({ folder, config, account, users, wanted, replaceKeys, warn: office.warn });
   });
 }
 
 /** The hub must have the streams of `ensureStreams`. */
 export async function issueDevices(
   fleet: FleetManager,
-  { folder, config, users, wanted, replaceKeys }: IssuePlan,
+  { folder, config, account, users, wanted, replaceKeys, warn }: IssuePlan,
   isForced: boolean,
 ): Promise<IssueReport> {
   if (!isForced) await checkIssuable(fleet, config);
-  const added = await fleet.add(wanted);
+  const [added, lostKeys] = await Promise.all([
+    fleet.add(wanted),
+    lostKeysWarning(fleet.api, folder, account, users.missing),
+  ]);
+  // Once the new keys exist, a repeat of an interrupted command has nothing to warn about.
+  if (lostKeys !== null) warn(lostKeys);
   const logins = await users.ensureLogins((share) =>
     fleet.api.onProgress?.("Creating logins", share),
   );
