@@ -28,6 +28,7 @@ const SUBJECT_LISTS: ((list: string) => string)[] = [
   (list) => remote(`spool { subjects: ${list} }`),
   (list) => spool(`latest: ${list}`),
   (list) => `leafnodes { port: 7422, spools: [ { name: a, subjects: ${list} } ] }`,
+  (list) => `jetstream { streams: [{ name: A, subjects: ${list} }] }`,
   (list) => `leafnodes { urgent: ${list} }`,
   ...["urgent", "allow_imports", "allow_exports", "deny_imports", "deny_export"].map(
     (key) => (list: string) => remote(`${key}: ${list}`),
@@ -41,6 +42,9 @@ for (const [written, meant] of [
   ['"telemetry/#"', '"telemetry.>"'],
   ['"telemetry.#"', '"telemetry.>"'],
   ['"site/+/level"', '"site.*.level"'],
+  ['"tank/v1.2/#"', '"tank.v1//2.>"'],
+  ['"/tank//+/"', '"/.tank./.*./"'],
+  ['"site.a/+.level"', '"site.a.*.level"'],
   ['"site/level"', '"site.level"'],
   ['"a.>,b.>"', '["a.>", "b.>"]'],
   ['"a.{x,y}.>"', '["a.x.>", "a.y.>"]'],
@@ -63,7 +67,15 @@ for (const [written, meant] of [
 }
 
 test("ordinary settings give no warning", () => {
-  const subjects = ["$SYS.>", "küche.*", "lang.c++", "a//b.>", "/.a", "price.1,5", "CN=a,O=b.>"];
+  const subjects = [
+    "$SYS.ACCOUNT.>",
+    "küche.*",
+    "lang.c++",
+    "a//b.>",
+    "/.a",
+    "price.1,5",
+    "CN=a,O=b.>",
+  ];
   for (const text of [
     ...SUBJECT_LISTS.map((list) => list(JSON.stringify(subjects))),
     'leafnodes { port: 7422, spools: [ { user: "*", subjects: ["site.{{name()}}.>"] } ] }',

@@ -116,8 +116,16 @@ const RULES = [
   PARTIAL_WILDCARDS,
 ];
 
-/** Separates the levels of an MQTT topic as the MQTT listener does. */
-const withDots = (topic: string): string => topic.replaceAll("/", ".").replace(/^\./, "/.");
+/**
+ * Converts a topic as the MQTT listener does: an empty level becomes `/`, and a dot `//`. A dot
+ * before the first slash, or beside a wildcard, more probably separates the tokens of a subject.
+ */
+function withDots(topic: string): string {
+  const [first = "", ...rest] = topic.split("/");
+  const isSubject = (level: string): boolean => /(?:^|\.)[#+*>](?:$|\.)/.test(level);
+  const levels = rest.map((level) => (isSubject(level) ? level : level.replaceAll(".", "//")));
+  return [first, ...levels].map((level) => level || "/").join(".");
+}
 
 function wholeWildcard(token: string, isLast: boolean): string {
   if (token.length < 2 || !/[*>]/.test(token)) return token;

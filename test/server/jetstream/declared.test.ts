@@ -10,8 +10,9 @@ import { send } from "../../../src/jetstream/index.ts";
 import { startServer } from "../../../src/server/index.ts";
 import { testServer } from "../../../src/testing/public.ts";
 import { Key } from "../../auth/fixtures.ts";
+import { dial } from "../login/further-ports.ts";
 import { Operator, request, user } from "../operators.ts";
-import { logged, start } from "../peers.ts";
+import { logged, start, until } from "../peers.ts";
 import { Client, monitor, pair } from "./client.ts";
 import { DeclaredSite, errorsOf } from "./declared-site.ts";
 
@@ -49,6 +50,19 @@ test("one call gives a test a stream and a bucket, which the clients can also cr
   equal((await client.state("ORDERS")).messages, 1);
   const tooLong = { jetstream: { buckets: [{ name: "state", ttl: 1e16 }] } };
   await rejects(startServer(tooLong), /ttl must be/);
+});
+
+test("a subject in MQTT's spelling gives a warning, whose spelling stores the topic", async (t) => {
+  const declared = (subject: string) => ({
+    jetstream: { streams: [{ name: "TANK", subjects: [subject] }] },
+  });
+  const { server, log: lines } = await start(t, { ...declared("tank/+/v1.2"), mqtt: true });
+  const [, meant = ""] = /write "(.*)"$/.exec(await logged(lines, /^warn .*only in MQTT/)) ?? [];
+  await server.update(declared(meant));
+  const sensor = await dial(t, Number(new URL(server.mqttUrl ?? "").port)).logIn({});
+  await sensor.publish("tank/7/v1.2", "4.2", 1);
+  const client = await Client.of(t, server);
+  await until("the stored reading", async () => (await client.state("TANK")).messages === 1);
 });
 
 test("streams are created at each start, and one that matches is not written", async (t) => {
