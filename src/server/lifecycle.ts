@@ -121,6 +121,7 @@ export class Lifecycle {
     if (!server.isStopping) server.runs.write();
     server.gateways.start();
     server.listeners.announce();
+    server.listeners.warnOfOpenPorts(server.authentication.admissions);
     server.system.start();
     for (const remote of server.remotes.all) remote.start();
     server.log("notice", "", "Server is ready");

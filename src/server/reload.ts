@@ -91,6 +91,7 @@ export async function applyReload(
     for (const remote of server.remotes.all) remote.retryIfRefused();
   });
   server.routes.reloaded(before.cluster);
+  server.listeners.warnOfOpenPorts(server.authentication.admissions);
   if (server.authentication.operator !== null) await waitForTokens(server);
   const logins = recheckLogins(server, {
     hook,

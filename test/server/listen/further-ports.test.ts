@@ -1,5 +1,5 @@
 /** Further MQTT ports: their options, their start and reload, their shared limits and the manual's examples. */
-import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -36,28 +36,30 @@ async function shown(server: Server) {
   return mqtt.listeners;
 }
 
-function blockOf(pattern: RegExp): string {
+function startFile(t: TestContext, text: string) {
+  const configFile = join(directory(), "server.conf");
+  writeFileSync(configFile, text);
+  return start(t, { configFile });
+}
+
+/** Starts a block of the manual. Only its addresses and paths change. */
+function startExample(t: TestContext, pattern: RegExp) {
   const page = readFileSync(join(ROOT, "docs/mqtt-ports.md"), "utf8");
   const blocks = [...page.matchAll(/^```\w*\n([^]*?)^```/gm)].map(([, text = ""]) => text);
-  return blocks.find((text) => pattern.test(text)) ?? "";
-}
-
-function startFile(t: TestContext, text: string, options: StartOptions = {}) {
-  const configFile = join(directory(), "server.conf");
-  writeFileSync(configFile, `listen: "127.0.0.1:-1"\n${text}`);
-  return start(t, { configFile, ...options });
-}
-
-test("the manual's three ports are one broker, with the same permissions", async (t) => {
-  const text = blockOf(/no_auth_user/)
-    .replace("127.0.0.1:4222", "127.0.0.1:-1")
+  const text = (blocks.find((one) => pattern.test(one)) ?? "")
+    .replace(":4222", ":-1")
     .replace("127.0.0.1:1883", at(FIRST))
     .replace("192.168.7.1:1883", at(PLAIN))
-    .replace("0.0.0.0:8883", at(SECURE))
+    .replace(":8883", `:${SECURE}`)
     .replace('"./data"', JSON.stringify(directory()))
     .replace('"sensors.pem"', JSON.stringify(TLS.certFile))
     .replace('"sensors.key"', JSON.stringify(TLS.keyFile));
-  const { server } = await startFile(t, text, { http: "127.0.0.1:-1" });
+  return startFile(t, text);
+}
+
+test("the manual's three ports are one broker, with the same permissions", async (t) => {
+  const { log } = await startExample(t, /no_auth_user/);
+  doesNotMatch(log.join("\n"), /needs a login/);
   const meter = { user: "meter", password: "choose-a-password", id: "m", resume: true };
   const [local, old] = [await dial(t, FIRST).logIn({}), await dial(t, PLAIN).logIn(meter)];
   await old.subscribe("valve", 1);
@@ -69,6 +71,10 @@ test("the manual's three ports are one broker, with the same permissions", async
   equal((await moved.acknowledged()).payload, "open");
   await moved.subscribe("tank/#");
   equal((await moved.message()).payload, "4.2");
+});
+
+test("/varz lists the further ports", async (t) => {
+  const { server } = await start(t, { ...site(), http: "127.0.0.1:-1" });
   const [plain, { tls_cert_not_after: expiry, ...secure } = {}] = (await shown(server)) ?? [];
   const usual = { host: "127.0.0.1", open: true, allow_anonymous: false };
   deepEqual(
@@ -82,8 +88,7 @@ test("the manual's three ports are one broker, with the same permissions", async
 });
 
 test("with the manual's default permissions, no sensor can publish in another's name", async (t) => {
-  const ports = `mqtt { listen: "${at(FIRST)}", listeners: [{ listen: "${at(PLAIN)}" }] }`;
-  await startFile(t, `${blockOf(/name\(\)/)}${ports}`, { jetstream: { storeDir: directory() } });
+  await startExample(t, /name\(\)/);
   const first = await dial(t, PLAIN).logIn({ user: "tank-1", password: "first-password" });
   await first.subscribe("sensors/#");
   for (const port of [FIRST, PLAIN]) {
