@@ -62,7 +62,7 @@ const debianWith = (lines: string) =>
   (textOf("scripts/package/debian/server.conf") + lines)
     .replaceAll("/var/lib/frond", "data")
     .replace(/:[48]222/g, ":-1")
-    .replace("port: 1883", 'listen: "127.0.0.1:-1"');
+    .replace("port: 1883", "port: -1");
 
 test("the Debian file serves MQTT with the lines of the manual, or those that the log advises", async (t) => {
   const off = ServerProcess.start(t, [], debianWith("mqtt {}\n"));

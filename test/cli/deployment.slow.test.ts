@@ -71,10 +71,10 @@ test("--healthcheck does not take another program for a server", async (t) => {
 test("the leaf of compose.yaml is alive without its hub, and ready with it", async (t) => {
   const ports = await reservePorts(5);
   const config = (name: string, first: number): string =>
-    `host: 127.0.0.1\n${readFileSync(example(name), "utf8")}`
-      .replace("4222", `${ports[first]}`)
+    readFileSync(example(name), "utf8")
+      .replace(/4222$/m, `${ports[first]}`)
       .replace("8222", `${ports[first + 1]}`)
-      .replace("port: 7422", `listen: "127.0.0.1:${ports[4]}"`);
+      .replace("7422", `${ports[4]}`);
   process.env["LEAF_PASSWORD"] = '"123"';
   process.env["HUB_URL"] = `"nats://edge:123@127.0.0.1:${ports[4]}"`;
   const leaf = ServerProcess.start(t, [], config("leaf.conf", 0));
