@@ -5,9 +5,8 @@
  * 3. A name is cleared only if such a login was found, and each one is revoked.
  */
 import { existsSync } from "node:fs";
-import { membersOf } from "../../auth/claims/members.ts";
 import { unverifiedClaims } from "../../auth/index.ts";
-import { messageOf, parseJson, printable } from "../../core/index.ts";
+import { json, messageOf, printable } from "../../core/index.ts";
 import { STATUS_STREAM } from "../../fleet/contract/names.ts";
 import { absentIf, CODES, type JetStreamApi } from "../manager/api.ts";
 import { senderOf } from "../manager/statuses.ts";
@@ -21,6 +20,13 @@ const SUBJECTS_PAGE = 100_000;
 const CONNECTIONS_PAGE = 256;
 /** The `state` of a CONNZ request that selects open and closed connections. */
 const ANY_STATE = 2;
+
+const CONNZ = json.struct("connz", {
+  server: json.struct("server", { name: json.string }),
+  data: json.struct("data", {
+    connections: json.listOf(json.struct("connection", { jwt: json.string })),
+  }),
+});
 
 interface Login {
   readonly name: string;
@@ -117,15 +123,13 @@ async function loginsAtHub(
 
 /** The name comes from the user's JWT, because a device can announce any name. */
 function pageOf(text: string): { server: string; connections: Login[] } {
-  const parsed = parseJson(text);
-  const { server, data } = membersOf(parsed.ok && parsed.value);
-  const { connections } = membersOf(data);
-  const entries: unknown[] = Array.isArray(connections) ? connections : [];
+  const read = json.readStruct(text, CONNZ);
+  const { server, data } = read.ok ? read.value : {};
   return {
-    server: String(membersOf(server)["name"]),
-    connections: entries.map(membersOf).map(({ jwt }) => {
-      const { name = "", sub } = unverifiedClaims(String(jwt)) ?? {};
-      return { name: String(name), key: String(sub), jwt: String(jwt) };
+    server: server?.name ?? "",
+    connections: (data?.connections ?? []).map(({ jwt = "" }) => {
+      const { name, sub } = unverifiedClaims(jwt) ?? {};
+      return { name: typeof name === "string" ? name : "", key: String(sub), jwt };
     }),
   };
 }
