@@ -304,7 +304,7 @@ export class InterestTable {
   #startWalk(leaf: LeafState): void {
     leaf.unannounced = this.#entriesFor(leaf);
     if (this.#unisolated.has(leaf.slot)) return;
-    const allow = (leaf.receiveFilter?.rules.allow ?? []).map((rule) => parseRule(rule).subject);
+    const allow = leaf.receiveFilter?.rules.allow ?? [];
     (this.#isolated ??= new SlotsByAllowList()).set(leaf.slot, allow);
   }
 
@@ -394,7 +394,7 @@ export class InterestTable {
     const slot = link.leaf?.slot ?? -1;
     if (slot < 0 || this.#slots[slot] !== link) return null;
     this.#slots[slot] = null;
-    this.#isolated?.set(slot, null);
+    this.#isolated?.delete(slot);
     while (this.#slots.length > 0 && this.#slots.at(-1) === null) this.#slots.pop();
     if (link.leaf !== null) {
       this.mayEcho ||= link.leaf.solicited;
@@ -455,9 +455,12 @@ export class InterestTable {
   }
 
   /** The slots that know the entry or may have to. Loop detection and gateways ignore permissions. */
-  #slotsFor({ subject, isLds, announced }: InterestEntry): Iterable<number> {
-    if (this.#isolated === null || isLds || subject === GATEWAY_REPLIES) return this.#slots.keys();
-    return [...this.#unisolated, ...slotsOf(announced), ...this.#isolated.overlapping(subject)];
+  #slotsFor({ subject, announced }: InterestEntry): Iterable<number> {
+    const isForAll = subject.startsWith("$LDS.") || subject === GATEWAY_REPLIES;
+    const slots = isForAll ? null : this.#isolated?.overlapping(subject);
+    if (!slots) return this.#slots.keys();
+    for (const slot of slotsOf(announced)) slots.add(slot);
+    return [...this.#unisolated, ...slots];
   }
 
   /** The weight that the link should know for a key; 0 if none. */

@@ -1,14 +1,25 @@
 /**
  * The interest entries that isolated leaf links may get or have got. A fleet's hub has some for each
  * device, so they are indexed by subject, and a login visits only those that its allow list overlaps.
+ * The links are indexed too, so that a changed entry visits only those whose list it overlaps.
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import { Sublist } from "../../subject/sublist.ts";
+import { parseRule } from "../link/permissions.ts";
 
 /** Up to this many entries are visited without an index. */
 export const FEW_ENTRIES = 64;
 /** Bounds the index's memory for an entry. A consumer's name is at most the sixth token of its acknowledgements. */
 const INDEXED_TOKENS = 6;
+
+/**
+ * A link with a longer allow list is checked against every entry. Links share equal permissions,
+ * but each has its own place in the index, whose memory no limit counts.
+ */
+const MAX_INDEXED_RULES = 32;
+/** A search may take this many steps for each link. Beyond that, checking every link is cheaper. */
+const STEPS_PER_SLOT = 4;
+const EVERYTHING = [">" as Latin1];
 
 /** A pattern that covers the subject. Its leading wildcard makes the sublist store it token by token. */
 function indexKey(subject: Latin1): Latin1 {
@@ -70,18 +81,30 @@ export class SlotsByAllowList {
   readonly #index = new Sublist<number>();
   readonly #keys = new Map<number, readonly Latin1[]>();
 
-  /** An empty list allows every subject. Null removes the slot. */
-  set(slot: number, allow: readonly Latin1[] | null): void {
-    for (const key of this.#keys.get(slot) ?? []) this.#index.remove(key, slot);
-    if (allow === null) return void this.#keys.delete(slot);
-    const keys = [...new Set((allow.length > 0 ? allow : [">" as Latin1]).map(indexKey))];
+  /** An empty list allows every subject. */
+  set(slot: number, allow: readonly string[]): void {
+    this.delete(slot);
+    const isIndexed = allow.length > 0 && allow.length <= MAX_INDEXED_RULES;
+    const subjects = isIndexed ? allow.map((rule) => parseRule(rule).subject) : EVERYTHING;
+    const keys = [...new Set(subjects.map(indexKey))];
     for (const key of keys) this.#index.insert(key, slot);
     this.#keys.set(slot, keys);
   }
 
-  /** At least the slots whose list overlaps the subject, some of them repeatedly. */
-  overlapping(subject: Latin1): number[] {
-    return [...this.#index.overlapping(indexKey(subject))].filter((slot) => slot !== null);
+  delete(slot: number): void {
+    for (const key of this.#keys.get(slot) ?? []) this.#index.remove(key, slot);
+    this.#keys.delete(slot);
+  }
+
+  /** At least the slots whose list overlaps the subject. Null if it is cheaper to check them all. */
+  overlapping(subject: Latin1): Set<number> | null {
+    const slots = new Set<number>();
+    let stepsLeft = STEPS_PER_SLOT * this.#keys.size;
+    for (const slot of this.#index.overlapping(indexKey(subject))) {
+      if (--stepsLeft < 0) return null;
+      if (slot !== null) slots.add(slot);
+    }
+    return slots;
   }
 }
 
