@@ -53,6 +53,7 @@ export class Input {
     const { scheduler, output, router } = engine;
     // Input may open the link's send window, or show that the peer does not acknowledge.
     if (link.paced?.isHeld === true && !link.dirty) output.markDirty(link);
+    if (engine.cluster.members.size > 0) scheduler.routeShare.inputBegins(link, engine.now);
     scheduler.current = link;
     router.incoming.begin(owned);
     let taken = chunk.length;

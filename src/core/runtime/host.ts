@@ -13,6 +13,7 @@ import type { EngineHooks, EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/flow/outbox.ts";
 import type { BufferPool } from "../bytes/buffer-pool.ts";
 import type { Task } from "../contract/task.ts";
+import type { RouteShare } from "./schedule/route-share.ts";
 import type { DeferredInput } from "./schedule/deferred-input.ts";
 import type { Account } from "../model/account/account.ts";
 import type { Counters } from "../model/counters.ts";
@@ -57,6 +58,7 @@ interface SharedScheduler {
   readonly jobs: JobQueue;
   readonly work: WorkQueue;
   readonly deferredInput: DeferredInput;
+  readonly routeShare: RouteShare;
   /** The link whose input is being parsed. */
   current: Link | null;
 }

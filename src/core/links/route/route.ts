@@ -14,7 +14,7 @@ import {
   latin1ToUtf8,
   parseSize,
 } from "../../bytes/ascii.ts";
-import type { AuthVerdict, Millis } from "../../contract/contract.ts";
+import type { AuthVerdict } from "../../contract/contract.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
 import type { MemberInfo, RouteSpec } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
@@ -41,11 +41,6 @@ import { refuse } from "../../runtime/output/send.ts";
 import { takePrefixed } from "../../routing/replies/gateway-prefixes.ts";
 import { TrustedProtocol } from "../trusted-protocol.ts";
 
-/**
- * One route can carry the answers for thousands of leaf links, each of which gets a time slice of
- * its own. With an equal slice, a busy server would take requests faster than it returns answers.
- */
-const LONGER_TURN: Millis = 20;
 const IRREGULAR_BLANKS = /[\t\r]| {2}/;
 
 export class RouteProtocol extends TrustedProtocol implements Protocol {
@@ -71,9 +66,13 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     else this.#handshake.dialled(link, dialled);
   }
 
+  /** `RouteShare` may have postponed the slice. */
   override isTurnOver(): boolean {
-    const { world, now } = this.#engine;
-    return world.isTurnOver?.(now + LONGER_TURN) === true;
+    const { world, now, scheduler } = this.#engine;
+    const share = scheduler.current?.route?.share;
+    if (world.isTurnOver?.(Math.max(now, share?.sliceBegins ?? now)) !== true) return false;
+    if (share !== undefined) share.hasWaited = true;
+    return true;
   }
 
   /** Sends a third member's INFO over the route `to`. */

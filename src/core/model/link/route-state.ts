@@ -1,10 +1,23 @@
 /** The state of a route: its peer, its pool index and the features that the peer supports. */
+import type { Millis } from "../../contract/contract.ts";
 import type { RouteCredentials } from "../../contract/options.ts";
 import type { MemberInfo, RouteSpec } from "../../contract/route-spec.ts";
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { SubjectFilter } from "./permissions.ts";
 import { PeerState } from "./peer-state.ts";
+
+/** What `runtime/schedule/route-share.ts` keeps for one route. */
+interface Share {
+  /** The engine's leaf time at the route's last input, or null before the first. */
+  leafTime: Millis | null;
+  /** The last slice ended before the input did. */
+  hasWaited: boolean;
+  /** Until then, leaf time extends the route's slices. */
+  validUntil: Millis;
+  /** The route's input is not timed before this. */
+  sliceBegins: Millis;
+}
 
 export class RouteState extends PeerState {
   /** The dial settings, or null if the peer dialled this server. */
@@ -44,6 +57,7 @@ export class RouteState extends PeerState {
   exportFilter: SubjectFilter | null = null;
   /** Runs at the peer's next PONG, for example to dial the next route of the pool. */
   onAnswer: (() => void) | null = null;
+  readonly share: Share = { leafTime: null, hasWaited: false, validUntil: 0, sliceBegins: 0 };
 
   constructor(spec: RouteSpec | null) {
     super();

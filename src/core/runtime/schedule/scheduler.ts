@@ -7,6 +7,7 @@ import { failed } from "../failure.ts";
 import type { OutputHost } from "../host.ts";
 import { DeferredInput } from "./deferred-input.ts";
 import { Jobs } from "./jobs.ts";
+import { RouteShare } from "./route-share.ts";
 import { MemoryBudget } from "../../contract/memory-budget.ts";
 
 export class Scheduler {
@@ -14,6 +15,7 @@ export class Scheduler {
   readonly jobs: Jobs;
   readonly work: WorkQueue;
   readonly deferredInput: DeferredInput;
+  readonly routeShare = new RouteShare();
   readonly isTurnOver: () => boolean;
   /** The link whose input is being parsed. */
   current: Link | null = null;
