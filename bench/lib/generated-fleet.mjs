@@ -5,20 +5,25 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { freePort } from "./servers.mjs";
 
+/** Returns a function that runs `frond fleet` in the office's folder. @param {string} build @param {string} dir */
+export function fleetCommand(build, dir) {
+  const env = { HOME: dir, XDG_CONFIG_HOME: dir, NATS_TIMEOUT: "60s" };
+  const command = [join(build, "dist/bin/frond.js"), "fleet"];
+  return (/** @type {string[]} */ ...args) =>
+    promisify(execFile)(process.execPath, [...command, ...args], {
+      cwd: dir,
+      env,
+      maxBuffer: 2 ** 28,
+    });
+}
+
 /**
  * @param {string} build the folder of the build whose `frond` makes the files
  * @param {string} dir the office's folder
  * @param {string} hubDir
  */
 export async function createFleet(build, dir, hubDir) {
-  const env = { HOME: dir, XDG_CONFIG_HOME: dir, NATS_TIMEOUT: "60s" };
-  const command = [join(build, "dist/bin/frond.js"), "fleet"];
-  const fleet = (/** @type {string[]} */ ...args) =>
-    promisify(execFile)(process.execPath, [...command, ...args], {
-      cwd: dir,
-      env,
-      maxBuffer: 2 ** 26,
-    });
+  const fleet = fleetCommand(build, dir);
   const [port, leafPort, monitorPort] = [await freePort(), await freePort(), await freePort()];
   const ports = [`--port=${port}`, `--leaf-port=${leafPort}`, `--monitor-port=${monitorPort}`];
   await fleet("create", "acme", "--hub=localhost", ...ports);

@@ -133,9 +133,9 @@ export async function freePort() {
  * @param {number} port
  * @returns {Promise<boolean>}
  */
-function saysInfo(port) {
+function saysInfo(port, host = "127.0.0.1") {
   return new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1");
+    const socket = connect(port, host);
     socket.once("data", (/** @type {Buffer} */ data) => {
       socket.destroy();
       resolve(data.toString("latin1", 0, 5) === "INFO ");
@@ -149,7 +149,7 @@ function saysInfo(port) {
  * Starts one server; `config` is its configuration without the client port.
  * @param {Side} side
  * @param {string} config
- * @param {{ port: number, dir: string }} [installed] for a configuration with a client port and relative
+ * @param {{ port: number, dir: string, host?: string }} [installed] for a configuration with a client port and relative
  *   paths. The server runs in that folder, which is removed when it stops.
  * @returns {Promise<Server>}
  */
@@ -178,7 +178,7 @@ export async function startServer(side, config, installed) {
     clearTimeout(timer);
     rmSync(dir, { recursive: true, force: true });
   };
-  while (!(await saysInfo(port))) {
+  while (!(await saysInfo(port, installed?.host))) {
     const late = performance.now() - began > START_TIMEOUT_MS;
     if (late || child.exitCode !== null || child.pid === undefined) {
       const tail = readFileSync(logFile, "utf8").slice(-1500);

@@ -6,6 +6,7 @@ import { deviceRows } from "./device.mjs";
 import { fleetRows } from "./fleet.mjs";
 import { fleetHistoryRows } from "./fleet-history.mjs";
 import { fleetStreamRows } from "./fleet-streams.mjs";
+import { frontRows } from "./fronts.mjs";
 import { fullHubRows } from "./full-hub.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { hardeningRows } from "./hardening.mjs";
@@ -37,6 +38,7 @@ export const rows = [
   ...readingRows,
   ...realFleetRows,
   ...largeFleetRows,
+  ...frontRows,
   ...fleetStreamRows,
   ...fleetHistoryRows,
   ...slowLinkRows,

@@ -18,7 +18,7 @@ const [QUICK, SMALL, LARGE] = [4, 100, 10_000];
 const STORE_DIR = /\bstore_dir: "[^"]*"/;
 
 /** A folder that lasts for all rounds. */
-function keptFolder() {
+export function keptFolder() {
   const dir = mkdtempSync(join(tmpdir(), "frond-bench-return-"));
   process.on("exit", () => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
   return dir;
@@ -87,10 +87,10 @@ async function measure({ side, load, quick }, devices, kind) {
 /**
  * @param {string} name
  * @param {Record<string, [label: string, unit: string, target?: object]>} costs
- * @param {import("./row.mjs").Row["run"]} run
+ * @param {(context: Context, imitation: string) => Promise<Record<string, number>>} run
  * @returns {import("./row.mjs").Row}
  */
-function imitatedRow(name, costs, run) {
+export function imitatedRow(name, costs, run) {
   const metrics = Object.entries(costs).map(([key, [label, unit, target]]) => [
     key,
     { label: `${name}: ${label}`, unit, better: "lower", ...target },
@@ -103,7 +103,7 @@ function imitatedRow(name, costs, run) {
     metrics: Object.fromEntries(metrics),
     run: async (context) => {
       imitation ??= buildImitation();
-      return imitation instanceof Error ? context.skip(imitation.message) : run(context);
+      return imitation instanceof Error ? context.skip(imitation.message) : run(context, imitation);
     },
   };
 }

@@ -193,7 +193,7 @@ func (d *device) run(l *link, timeout float64) {
 	count("dials", 1)
 	time.Sleep(span(float64(job.Rtt)))
 	dialer := net.Dialer{Timeout: span(timeout - float64(job.Rtt)), LocalAddr: &net.TCPAddr{IP: d.source}, KeepAlive: -1}
-	socket, err := dialer.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", job.Port))
+	socket, err := dialer.Dial("tcp", fmt.Sprintf("%s:%d", job.Host, job.Port))
 	if err == nil {
 		d.Lock()
 		d.dialFactor = 1

@@ -29,7 +29,7 @@ import (
 )
 
 var job struct {
-	Dir                          string
+	Dir, Host                    string
 	Port, From, To, Rtt, Backlog int
 	// The first dials are spread over this time.
 	Spread float64

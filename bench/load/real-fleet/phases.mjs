@@ -62,11 +62,17 @@ export function startDevices(job, { processes, movers, roundTrip }) {
   );
 }
 
-/** @param {Job} job @param {string} stream */
-export async function streamState({ dir }, stream, filter = ">") {
+/** Logs in as the office, at the given server or at one of its context. @param {string} dir @param {string} [server] */
+export function connectOffice(dir, server) {
   const { url, creds, ca } = JSON.parse(readFileSync(join(dir, "nats/context/acme.json"), "utf8"));
   const authenticator = credsAuthenticator(readFileSync(creds));
-  const office = await connect({ servers: url, authenticator, tls: { caFile: ca } });
+  const servers = server ?? url.split(",");
+  return connect({ servers, authenticator, tls: { caFile: ca }, ignoreClusterUpdates: true });
+}
+
+/** @param {Pick<Job, "dir">} job @param {string} stream */
+export async function streamState({ dir }, stream, filter = ">") {
+  const office = await connectOffice(dir);
   const body = JSON.stringify({ subjects_filter: filter });
   const info = await office.request(`$JS.API.STREAM.INFO.${stream}`, body, { timeout: 60_000 });
   await office.close();

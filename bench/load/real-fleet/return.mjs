@@ -12,22 +12,29 @@ import { startDevices, step, streamState } from "./phases.mjs";
  */
 
 /** Times are in ms. After a long outage, a device's pauses between dials last up to `spread`. */
-const FULL = { roundTrip: 120, backlog: 300, spread: 8000, settle: 60_000 };
-const QUICK = { roundTrip: 0, backlog: 100, spread: 0, settle: 0 };
+export const FULL = { roundTrip: 120, backlog: 300, spread: 8000, settle: 60_000 };
+export const QUICK = { roundTrip: 0, backlog: 100, spread: 0, settle: 0 };
 /** The imitation has the same number. */
 const SUBJECTS = 20;
 /** A device has up to three connections, and a process may have few files. */
 const DEVICES_A_PROCESS = 5000;
 const POLL_MS = 250;
 
-/** @param {Job} job @param {typeof FULL} shape @returns {Promise<Devices>} */
-async function imitatedDevices(
+/**
+ * Each host gets an equal share of the devices.
+ * @param {Pick<Job, "imitation" | "dir" | "names" | "leafPort">} job @param {typeof FULL} shape
+ * @returns {Promise<Devices>}
+ */
+export async function imitatedDevices(
   { imitation, dir, names, leafPort },
   { roundTrip, backlog, spread },
+  hosts = ["127.0.0.1"],
 ) {
-  const children = Array.from({ length: Math.ceil(names.length / DEVICES_A_PROCESS) }, (_, i) => {
-    const [from, to] = [i * DEVICES_A_PROCESS, Math.min(names.length, (i + 1) * DEVICES_A_PROCESS)];
-    const share = { dir, port: leafPort, from, to, rtt: roundTrip, backlog, spread };
+  const length = hosts.length * Math.ceil(names.length / hosts.length / DEVICES_A_PROCESS);
+  const children = Array.from({ length }, (_, i) => {
+    const [from, to] = [i, i + 1].map((n) => Math.round((n * names.length) / length));
+    const host = hosts[i % hosts.length];
+    const share = { dir, host, port: leafPort, from, to, rtt: roundTrip, backlog, spread };
     const child = spawn(imitation, [JSON.stringify(share)], { stdio: ["pipe", "pipe", "inherit"] });
     return { child, lines: createInterface({ input: child.stdout })[Symbol.asyncIterator]() };
   });
@@ -76,8 +83,9 @@ async function realDevices(job, { roundTrip, backlog, spread }) {
   };
 }
 
-/** Fails unless each subject of each device has exactly its readings. @param {Job} job @param {number} each */
-async function checkReadings(job, each) {
+/** Fails unless each subject of each device has exactly its readings. @param {Pick<Job, "dir" | "names">} job @param {typeof FULL} shape */
+export async function checkReadings(job, { backlog }) {
+  const each = backlog / SUBJECTS;
   for (let i = 0; i < SUBJECTS; i++) {
     const { subjects = {} } = await streamState(job, "READINGS", `telemetry.*.tank.${i}`);
     for (const name of job.names) {
@@ -98,7 +106,7 @@ export async function run(job) {
   const [returnMs, cpuMs] = [performance.now() - began, 1000 * (exactCpuSeconds(job.pid) - cpu)];
   if (job.settles) await sleep(shape.settle);
   const { peakBytes, residentBytes } = memory(job.pid);
-  await checkReadings(job, shape.backlog / SUBJECTS);
+  await checkReadings(job, shape);
   await devices.stop();
   const megabytes = { peakMegabytes: peakBytes / 1e6, laterMegabytes: residentBytes / 1e6 };
   return { ...counts, returnMs, cpuMs, ...megabytes };
