@@ -153,6 +153,8 @@ export class Lifecycle {
     if (server.fleet.devices !== null) await fleetStopped;
     // Wills and sessions are stored while JetStream and the links still run.
     if (server.mqtt.service !== null) await server.mqtt.stop();
+    // A front releases the input of its paused links.
+    server.front.stop();
     processWaitingInput(server.engine, now);
     const confirmed = lastConfirmations(server.spools.service?.active ?? []);
     if (confirmed !== null) {
@@ -167,7 +169,6 @@ export class Lifecycle {
     server.dashboard.stop();
     server.slices.stop();
     server.cancelLameDuck();
-    server.front.stop();
     server.routes.stop();
     server.gateways.stop();
     for (const remote of server.remotes.all) remote.stop("Server Shutdown", true);

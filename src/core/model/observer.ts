@@ -57,6 +57,8 @@ export interface EngineHooks {
   takesMessage: ((link: Link, m: Message) => boolean) | null;
   /** HOT PATH. A client publishes this message, which no mapping or permission has seen yet. */
   published?: ((link: Link, m: Message) => void) | null;
+  /** HOT PATH. A message from another server is about to be delivered. */
+  fromPeer?: ((link: Link, m: Message) => void) | null;
   /** A new leaf link is about to get the account's interest. */
   leafOpening?: (link: Link) => void;
   /** A subject to announce to a new leaf link alone, before all other interest. */

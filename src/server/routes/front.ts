@@ -19,6 +19,8 @@ import {
 import type { Platform } from "../../leaf/runtime/platform.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 import { failingRoutes, type FrontView, type MonitorState } from "../../monitoring/index.ts";
+import type { HandshakeQueue } from "../listen/handshake-queue.ts";
+import { BatchWindow } from "./batch-window.ts";
 
 /** Longer than a member's restart, or the repair of a lost route. */
 const GRACE: Millis = 30_000;
@@ -33,6 +35,7 @@ interface FrontHost {
   readonly platform: Platform;
   readonly routes: { readonly dials: MonitorState["routeDials"] };
   readonly slices: { add(task: Task): void };
+  readonly unauthenticated: { readonly handshakes: HandshakeQueue };
   readonly isStopping: boolean;
   log(level: LogLevel, label: string, text: string): void;
 }
@@ -47,6 +50,7 @@ export class Front {
   readonly #host: FrontHost;
   /** Null unless this server is a front. */
   #timer: Timer | null = null;
+  #batches: BatchWindow | null = null;
   /** When a check first found the route missing. A front that was paused does not count that pause. */
   #missingSince: Millis | null = null;
   /** The accounts in which leaf nodes have logged in. Each uses its own route to a member. */
@@ -72,13 +76,16 @@ export class Front {
     }
     this.#timer = new Timer(() => this.#check(), { clock: platform.clock, unref: true });
     this.#timer.every(CHECK_INTERVAL);
+    this.#batches = new BatchWindow(engine);
+    this.#host.unauthenticated.handshakes.isSlowed = () => this.#batches?.isCrowded === true;
     for (const link of engine.links.values()) if (link.isRegistered) this.leafUp(link);
     this.#check();
   }
 
   stop(): void {
     this.#timer?.cancel();
-    this.#timer = null;
+    this.#batches?.stop();
+    this.#timer = this.#batches = null;
     this.#accounts.clear();
   }
 

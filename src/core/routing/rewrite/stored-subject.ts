@@ -25,6 +25,7 @@ export interface StoredNames {
 
 /** HOT PATH. Delivers a message from another server, after announcing pending interest. */
 export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
+  engine.hooks.fromPeer?.(link, m);
   if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR) {
     engine.output.announcer.announceNow();
     deliverFromPeer(engine, link, m, match);

@@ -56,6 +56,8 @@ const PROOF_BYTES = 8 * 1024 * 1024;
 const REST_TIME: Millis = 10_000;
 /** How often a paused leaf link sends a keepalive, so that its peer does not consider it stale. */
 const KEEPALIVE_INTERVAL: Millis = 1000;
+/** The same for a detained link. Thousands are detained at once, and their peers need one in 5 s. */
+const DETAINED_INTERVAL: Millis = 3000;
 const MINUTE: Millis = 60_000;
 const LOG_AFTER: Millis = 1000;
 
@@ -66,6 +68,8 @@ export class Stalls {
   readonly #history = new StallHistory();
   /** Receivers with a backlog, among those flushed in this call. */
   readonly #behind: Link[] = [];
+  /** The producers that are paused until `proceed`. */
+  readonly #detained = new Set<Link>();
   /** When a stuck receiver last delayed a shared producer. */
   #waryAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -158,9 +162,28 @@ export class Stalls {
       if (waiting <= mark) this.#release(source, receiver);
   }
 
+  /** Pauses a producer after its current message, for a queue beyond this server. */
+  detain(source: Link): void {
+    this.#detained.add(source);
+    this.#engine.scheduler.deferredInput.hold(source, this);
+    this.#pause(source, DETAINED_INTERVAL);
+  }
+
+  /** Ends `detain`. The transport resumes when the input that it has already read is used up. */
+  proceed(source: Link): void {
+    if (!this.#detained.delete(source) || source.waitsFor.size > 0) return;
+    this.forget(source);
+    source.paced?.wasPaused(this.#engine.now - source.stalledAt);
+  }
+
   /** Called by a paused producer's timer. Extends the pause or resumes the producer. */
   recheck(source: Link): void {
     source.deadlines.resume = 0;
+    if (this.#detained.has(source)) {
+      source.deadlines.resume = this.#engine.now + DETAINED_INTERVAL;
+      source.deadlines.schedule();
+      return this.#sendKeepalive(source);
+    }
     for (const receiver of source.stalled ? source.waitsFor : []) {
       const isShared = receiver.backlog?.holds.get(source)?.isShared === true;
       if (!mayWaitFor(this.#engine, receiver)) continue;
@@ -207,6 +230,7 @@ export class Stalls {
   forget(link: Link): void {
     link.deadlines.resume = 0;
     link.stalled = false;
+    this.#detained.delete(link);
     this.#engine.scheduler.deferredInput.release(link, this);
     for (const receiver of link.waitsFor) receiver.backlog?.release(link, this.#engine.now);
     link.waitsFor.clear();
@@ -381,7 +405,7 @@ export class Stalls {
   }
 
   #release(source: Link, receiver: Link): void {
-    if (source.waitsFor.size === 1) this.resume(source);
+    if (source.waitsFor.size === 1 && !this.#detained.has(source)) this.resume(source);
     else {
       receiver.backlog?.release(source, this.#engine.now);
       source.waitsFor.delete(receiver);

@@ -1,0 +1,166 @@
+/**
+ * HOT PATH. Keeps a front from passing the devices' backlogs on faster than the stream stores them.
+ *
+ * nats-server reads a route at once, and queues the messages in front of the stream, so the route
+ * shows no backlog. If that queue delays the answers by seconds, the spools send their batches again,
+ * and it grows further. The front therefore lets the backlogs wait on its links, where no timeout runs:
+ *
+ * 1. It numbers the messages of fast batches from its leaf links. A stream works in order, so the
+ *    answer to one message shows that all earlier ones are done.
+ * 2. Each answer sets how many messages may be unanswered: as many as the stream takes in `TARGET_DELAY`.
+ * 3. A link that sends more is paused. The paused links continue in turn.
+ * 4. If no answer comes, `MIN_WINDOW` more messages pass each second.
+ *
+ * A link that sends no batch is never paused.
+ */
+import {
+  type Engine,
+  hashBytes,
+  latin1Bytes,
+  type Link,
+  type Message,
+  type Millis,
+  type Timer,
+} from "../../core/index.ts";
+
+/** A spool waits 3 s for an answer. */
+const TARGET_DELAY: Millis = 500;
+/** A stream may answer only one message in 500. */
+const MIN_WINDOW = 1000;
+/** By default, nats-server queues 100,000 messages for a stream, from all fronts together. */
+const MAX_WINDOW = 10_000;
+/** The messages of all turns together. A round must end before the stream forgets the open batches. */
+const ROUND = 100_000;
+const [MIN_TURN, MAX_TURN] = [16, 250];
+const CROWD = 32;
+const SILENCE: Millis = 1000;
+const CHECK_INTERVAL: Millis = 100;
+/** A power of two. A message whose slot is taken again needs no answer, because a later answer covers it. */
+const SLOTS = 32_768;
+
+const BATCH_SUFFIX = latin1Bytes(".$FI");
+/** The stream answers the first message of an open batch before it has stored anything. */
+const START_SUFFIX = latin1Bytes(".0.$FI");
+
+function replyEndsWith({ bytes, replyStart, replyEnd }: Message, suffix: Uint8Array): boolean {
+  const start = replyEnd - suffix.length;
+  if (start < replyStart) return false;
+  for (let i = 0; i < suffix.length; i++) if (bytes[start + i] !== suffix[i]) return false;
+  return true;
+}
+
+export class BatchWindow {
+  readonly #engine: Engine;
+  readonly #timer: Timer;
+  /** By the hash of a message's reply subject: that hash, the message's number and its time. */
+  readonly #hashes = new Int32Array(SLOTS);
+  readonly #numbers = new Float64Array(SLOTS);
+  readonly #times = new Float64Array(SLOTS);
+  /** The paused links, in the order of their turns. */
+  readonly #paused = new Set<Link>();
+  /** The links whose turn is given, and whose input still waits for this server. */
+  readonly #resumed = new Set<Link>();
+  /** The messages that a link has left of its turn. */
+  readonly #turns = new WeakMap<Link, number>();
+  #sent = 0;
+  #answered = 0;
+  /** The number up to which messages may pass. */
+  #limit = MIN_WINDOW;
+  #limitAt: Millis = 0;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+    this.#timer = engine.scheduler.timers.create("batch window", () => this.#check());
+    engine.hooks.fromPeer = (link, m) => this.#see(link, m);
+  }
+
+  get pausedLinks(): number {
+    return this.#paused.size;
+  }
+
+  /** Whether so many links are paused that further logins would only lengthen their wait. */
+  get isCrowded(): boolean {
+    return this.#paused.size > CROWD;
+  }
+
+  stop(): void {
+    this.#engine.hooks.fromPeer = null;
+    this.#timer.cancel();
+    this.#limit = Infinity;
+    this.#giveTurns();
+  }
+
+  #see(link: Link, m: Message): void {
+    if (m.replyEnd === 0) this.#seeAnswer(m);
+    else if (link.leaf?.solicited === false && replyEndsWith(m, BATCH_SUFFIX)) this.#count(link, m);
+  }
+
+  #seeAnswer({ hash }: Message): void {
+    const slot = hash & (SLOTS - 1);
+    const number = this.#numbers[slot] ?? 0;
+    if (this.#hashes[slot] !== (hash | 0) || number <= this.#answered) return;
+    const { now } = this.#engine;
+    const delay = Math.max(1, now - (this.#times[slot] ?? 0));
+    const window = ((this.#sent - number) * TARGET_DELAY) / delay;
+    this.#answered = number;
+    this.#limit = number + Math.min(MAX_WINDOW, Math.max(MIN_WINDOW, window));
+    this.#limitAt = now;
+    if (this.#paused.size > 0) this.#giveTurns();
+  }
+
+  #count(link: Link, m: Message): void {
+    const engine = this.#engine;
+    this.#sent++;
+    if (!replyEndsWith(m, START_SUFFIX)) {
+      const hash = hashBytes(engine.accounts.hashKey, m.bytes, m.replyStart, m.replyEnd);
+      const slot = hash & (SLOTS - 1);
+      this.#hashes[slot] = hash;
+      this.#numbers[slot] = this.#sent;
+      this.#times[slot] = engine.now;
+    }
+    if (this.#paused.size === 0 && this.#sent < this.#limit) return;
+    const left = (this.#turns.get(link) ?? 0) - 1;
+    this.#turns.set(link, left);
+    // The last input of a lost link must not delay the device's next link.
+    if (left > 0 || link.shutdown.transport !== "open") return;
+    this.#resumed.delete(link);
+    this.#giveTurns();
+    if (this.#paused.size > 0 || this.#sent >= this.#limit) this.#pause(link);
+  }
+
+  #pause(link: Link): void {
+    const { now, output } = this.#engine;
+    this.#paused.add(link);
+    output.stalls.detain(link);
+    if (this.#timer.at > 0) return;
+    this.#limitAt = now;
+    this.#timer.set(now + CHECK_INTERVAL);
+  }
+
+  #giveTurns(): void {
+    const { output, scheduler } = this.#engine;
+    for (const link of this.#resumed) {
+      if (scheduler.deferredInput.has(link)) break;
+      this.#resumed.delete(link);
+    }
+    const turn = Math.min(MAX_TURN, Math.max(MIN_TURN, ROUND / this.#paused.size));
+    for (const link of this.#paused) {
+      if (this.#sent + this.#resumed.size * turn >= this.#limit) return;
+      this.#paused.delete(link);
+      this.#resumed.add(link);
+      this.#turns.set(link, turn);
+      output.stalls.proceed(link);
+    }
+  }
+
+  #check(): void {
+    const { now } = this.#engine;
+    if (now - this.#limitAt >= SILENCE) {
+      this.#limit = this.#sent + MIN_WINDOW;
+      this.#limitAt = now;
+      this.#resumed.clear();
+    }
+    this.#giveTurns();
+    if (this.#paused.size > 0) this.#timer.set(now + CHECK_INTERVAL);
+  }
+}
