@@ -25,9 +25,9 @@ export const JETSTREAM_OF_OLD_CLUSTER = "jetstream { domain: hub }";
 /** The first nats-server that has `default_max_consumers`. */
 export const FRONTS_NATS_VERSION = "2.15";
 export const MAX_OPEN_BATCHES = 50_000;
-const JETSTREAM_BEHIND_FRONTS = `# A power cut loses at most the messages of sync_interval. Each returning device opens a batch.
+const JETSTREAM_BEHIND_FRONTS = `# A power cut loses at most the messages of sync_interval. Each returning device opens a batch, which may wait at its front.
 # With any limit on consumers, each new device would cost more time than the last.
-jetstream { domain: hub, sync_interval: 5s, limits { default_max_consumers: -1, batch { max_inflight_per_stream: ${MAX_OPEN_BATCHES} } } }
+jetstream { domain: hub, sync_interval: 5s, limits { default_max_consumers: -1, batch { max_inflight_per_stream: ${MAX_OPEN_BATCHES}, timeout: 60s } } }
 # This tells the office that its stream of commands needs no limit on consumers either.
 server_tags: ${list([BEHIND_FRONTS_TAG])}`;
 
