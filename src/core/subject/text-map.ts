@@ -127,9 +127,9 @@ export class TextMap<V> implements Iterable<[string, V]> {
 
   #append(text: string, value: V): void {
     if (this.#hashes.length === 0) {
-      // Most connections have few subjects, so allocate arrays without spare capacity.
-      this.#texts = [...this.#texts, text];
-      this.#values = [...this.#values, value];
+      // Most connections have few subjects, so allocate arrays without spare capacity. A spread would add some.
+      this.#texts = this.#texts.concat([text]);
+      this.#values = this.#values.concat([value]);
       return;
     }
     const row = this.#texts.length;
