@@ -120,7 +120,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   front: {
     key: FRONT,
     description:
-      "For a cluster member without JetStream that takes a fleet's devices. After 30 s without a route to a JetStream member, it closes its incoming leaf links, refuses new ones and fails `/healthz`, until [such a route is up](monitoring.md#a-front-without-its-cluster). A server with JetStream ignores the key.",
+      "For a cluster member without JetStream that takes a fleet's devices. After 30 s without a route to a JetStream member, it closes its incoming leaf links, refuses new ones and fails `/healthz`, until [such a route is up](monitoring.md#a-front-without-its-cluster). It also [slows backlogs](monitoring.md#a-front-whose-cluster-is-behind) to the stream's pace. A server with JetStream ignores the key.",
     default: "false",
     example: "true",
     expected: '"true" or "false"',

@@ -33,7 +33,7 @@ async function withDevice(t: TestContext): Promise<FrontSite> {
 test("a device leaves a front whose routes lead only to another front, and its readings arrive", async (t) => {
   const site = await withDevice(t);
   const seen = new Client(site.server("a")).subscribe("readings");
-  deepEqual(frontMetrics(site, "x"), ["cut_off 0", "jetstream_members 3"]);
+  deepEqual(frontMetrics(site, "x"), ["cut_off 0", "jetstream_members 3", "paused_links 0"]);
   deepEqual(frontMetrics(site, "a"), []);
   cutRoutes(site);
   await run(29 * SECOND);
@@ -47,7 +47,7 @@ test("a device leaves a front whose routes lead only to another front, and its r
   );
   equal(site.health("x", { jsEnabledOnly: true }), "ok");
   equal(site.health("y"), "ok");
-  deepEqual(frontMetrics(site, "x"), ["cut_off 1", "jetstream_members 0"]);
+  deepEqual(frontMetrics(site, "x"), ["cut_off 1", "jetstream_members 0", "paused_links 0"]);
   equal(site.logged(/ x .*Closing all leafnode connections: this front/).length, 1);
 
   site.refuses = () => false;

@@ -50,7 +50,11 @@ export async function run(job) {
   const hosts = (fronts.length > 0 ? fronts : members).map(({ host }) => host);
   const devices = await imitatedDevices(job, shape, hosts);
   const endProbe = await probe(job, String(hosts[0]));
-  const began = { at: performance.now(), members: cpuSecondsOf(members), fronts: cpuSecondsOf(fronts) };
+  const began = {
+    at: performance.now(),
+    members: cpuSecondsOf(members),
+    fronts: cpuSecondsOf(fronts),
+  };
   const counts = await devices.comeBack();
   const costs = {
     returnMs: performance.now() - began.at,

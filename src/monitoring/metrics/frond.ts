@@ -61,6 +61,7 @@ const HELP = {
   roster_missing_members: "Disconnected cluster members, whose offline devices are not counted.",
   front_cut_off: "1 if this front refuses leaf nodes, because it reaches no JetStream member.",
   front_jetstream_members: "The JetStream members to which this front has a route.",
+  front_paused_links: "The leaf links whose backlogs wait, because the stream is behind.",
   device_up: "1 if the device is connected to this server or to another cluster member.",
   device_last_seen_age_seconds: "Time since an offline device last sent anything.",
   device_credentials_left_seconds: "Time until the device's JWT or certificate expires.",
@@ -149,7 +150,11 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
 export function* deviceMetrics(scrape: Scrape): Task {
   const { engine, now, roster, front } = scrape.state;
   if (front) {
-    const values = { front_cut_off: front.fault !== null, front_jetstream_members: front.members };
+    const values = {
+      front_cut_off: front.fault !== null,
+      front_jetstream_members: front.members,
+      front_paused_links: front.pausedLinks,
+    };
     add(scrape, labelsOf(scrape), values);
   }
   const date = engine.world.date(now);

@@ -52,16 +52,18 @@ function replyEndsWith({ bytes, replyStart, replyEnd }: Message, suffix: Uint8Ar
 export class BatchWindow {
   readonly #engine: Engine;
   readonly #timer: Timer;
-  /** By the hash of a message's reply subject: that hash, the message's number and its time. */
+  /** By the hash of a message's reply subject: that hash, its number, its time, and the unanswered messages at that time. */
   readonly #hashes = new Int32Array(SLOTS);
   readonly #numbers = new Float64Array(SLOTS);
   readonly #times = new Float64Array(SLOTS);
+  readonly #queues = new Float64Array(SLOTS);
   /** The paused links, in the order of their turns. */
   readonly #paused = new Set<Link>();
   /** The links whose turn is given, and whose input still waits for this server. */
   readonly #resumed = new Set<Link>();
   /** The messages that a link has left of its turn. */
   readonly #turns = new WeakMap<Link, number>();
+  #turn = MAX_TURN;
   #sent = 0;
   #answered = 0;
   /** The number up to which messages may pass. */
@@ -86,8 +88,11 @@ export class BatchWindow {
   stop(): void {
     this.#engine.hooks.fromPeer = null;
     this.#timer.cancel();
-    this.#limit = Infinity;
-    this.#giveTurns();
+    for (const link of this.#paused) this.#engine.output.stalls.proceed(link);
+  }
+
+  get #hasRoom(): boolean {
+    return this.#sent + this.#resumed.size * this.#turn < this.#limit;
   }
 
   #see(link: Link, m: Message): void {
@@ -101,7 +106,7 @@ export class BatchWindow {
     if (this.#hashes[slot] !== (hash | 0) || number <= this.#answered) return;
     const { now } = this.#engine;
     const delay = Math.max(1, now - (this.#times[slot] ?? 0));
-    const window = ((this.#sent - number) * TARGET_DELAY) / delay;
+    const window = ((this.#queues[slot] ?? 0) * TARGET_DELAY) / delay;
     this.#answered = number;
     this.#limit = number + Math.min(MAX_WINDOW, Math.max(MIN_WINDOW, window));
     this.#limitAt = now;
@@ -117,15 +122,16 @@ export class BatchWindow {
       this.#hashes[slot] = hash;
       this.#numbers[slot] = this.#sent;
       this.#times[slot] = engine.now;
+      this.#queues[slot] = this.#sent - this.#answered;
     }
-    if (this.#paused.size === 0 && this.#sent < this.#limit) return;
+    if (this.#paused.size === 0 && this.#hasRoom) return;
     const left = (this.#turns.get(link) ?? 0) - 1;
     this.#turns.set(link, left);
     // The last input of a lost link must not delay the device's next link.
     if (left > 0 || link.shutdown.transport !== "open") return;
     this.#resumed.delete(link);
     this.#giveTurns();
-    if (this.#paused.size > 0 || this.#sent >= this.#limit) this.#pause(link);
+    if (this.#paused.size > 0 || !this.#hasRoom) this.#pause(link);
   }
 
   #pause(link: Link): void {
@@ -143,12 +149,12 @@ export class BatchWindow {
       if (scheduler.deferredInput.has(link)) break;
       this.#resumed.delete(link);
     }
-    const turn = Math.min(MAX_TURN, Math.max(MIN_TURN, ROUND / this.#paused.size));
+    this.#turn = Math.min(MAX_TURN, Math.max(MIN_TURN, ROUND / this.#paused.size));
     for (const link of this.#paused) {
-      if (this.#sent + this.#resumed.size * turn >= this.#limit) return;
+      if (!this.#hasRoom) return;
       this.#paused.delete(link);
       this.#resumed.add(link);
-      this.#turns.set(link, turn);
+      this.#turns.set(link, this.#turn);
       output.stalls.proceed(link);
     }
   }

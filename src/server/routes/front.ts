@@ -63,7 +63,12 @@ export class Front {
   /** Null unless this server is a front. */
   get view(): FrontView | null {
     if (this.#timer === null) return null;
-    return { members: this.#members.length, fault: this.isCutOff ? this.#fault : null };
+    const pausedLinks = this.#batches?.pausedLinks ?? 0;
+    return {
+      members: this.#members.length,
+      pausedLinks,
+      fault: this.isCutOff ? this.#fault : null,
+    };
   }
 
   /** Follows the setting, at the start and at each reload. */

@@ -6,6 +6,7 @@ import { connect, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { connect as connectTls, TLSSocket } from "node:tls";
+import { Timer } from "../../../src/leaf/runtime/timer.ts";
 import { HandshakeQueue } from "../../../src/server/listen/handshake-queue.ts";
 import { slowTest } from "../../support/slow.ts";
 import { dialPlain, logged, makeCertificate, start, until } from "../peers.ts";
@@ -28,6 +29,21 @@ test("a handshake that is withdrawn one iteration after its arrival does not sta
   withdraw();
   await turn();
   equal(starts, 0);
+});
+
+test("a slowed queue starts a few handshakes in each interval, and the rest when that ends", async (t) => {
+  const intervals: number[] = [];
+  const after = t.mock.method(Timer.prototype, "after", function (this: Timer, delay: number) {
+    intervals.push(delay);
+    return this.soon();
+  });
+  const queue = new HandshakeQueue();
+  let starts = 0;
+  queue.isSlowed = () => starts < 8;
+  for (let i = 0; i < 20; i++) queue.add(() => starts++);
+  await until("all handshakes", () => starts === 20);
+  after.mock.restore();
+  deepEqual(intervals, [200, 200, 200]);
 });
 
 /** A hub whose queue does not move until the test calls what is `waiting`. */
