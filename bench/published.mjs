@@ -75,6 +75,30 @@ export const TOPICS = {
       "imitated and real devices: hub's CPU for 100 imitations against real ones",
     ),
   ],
+  fronts: [
+    ...[
+      ["10,000 devices: duration of the return", "all return with 300 readings"],
+      ["The three members' CPU time", "members' CPU"],
+      ["The two fronts' CPU time", "fronts' CPU"],
+      ["The members' peak memory, together", "members' peak memory"],
+      ["The peak memory of a front with 5,000 links", "a front's peak memory"],
+      ["Readings that were sent again", "readings sent again"],
+      ["Refused batches", "refused batches"],
+      ["The slowest acknowledgement for a front's client", "slowest acknowledgement"],
+    ].map(([title = "", line = ""]) => figure(title, `10,000 devices behind fronts: ${line}`)),
+    ...[
+      ["1,000 devices: duration of the return", "return with fronts"],
+      ["The same without fronts", "return without fronts"],
+      ["The members' CPU time", "members' CPU with fronts"],
+      ["The same without fronts", "members' CPU without fronts"],
+      ["The fronts' CPU time", "fronts' CPU"],
+      ["The members' peak memory, together", "members' peak memory with fronts"],
+      ["The same without fronts", "members' peak memory without fronts"],
+      ["The peak memory of a front with 500 links", "a front's peak memory"],
+      ["Readings that were sent again", "readings sent again with fronts"],
+      ["The same without fronts", "readings sent again without fronts"],
+    ].map(([title = "", line = ""]) => figure(title, `1,000 devices with and without fronts: ${line}`)),
+  ],
   "full-hub": [
     ...[
       ["Peak memory while storing 5 million readings", "peak memory"],

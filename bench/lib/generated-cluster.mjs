@@ -16,6 +16,8 @@ import { freePort, natsSide, startServer } from "./servers.mjs";
 const MEMBERS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 const FRONTS = ["127.0.0.4", "127.0.0.5"];
 const STORE_DIR = /\bstore_dir: "[^"]*"/;
+/** `frond.service` sets this. */
+const UNIT_ENVIRONMENT = { MALLOC_ARENA_MAX: "1" };
 /** Servers are calm when they use less than this share of a core together. */
 const CALM = 0.25;
 
@@ -48,7 +50,7 @@ export async function startCluster({ side, dir, fronts, port, monitorPort }, sto
       cpSync(join(dir, host), copy, { recursive: true });
       const config = readFileSync(join(copy, "server.conf"), "utf8");
       const moved = config.replace(STORE_DIR, `store_dir: ${JSON.stringify(join(stores, host))}`);
-      const kind = fronts.includes(host) ? side : natsSide();
+      const kind = fronts.includes(host) ? { ...side, env: UNIT_ENVIRONMENT } : natsSide();
       all.push({ host, ...(await startServer(kind, moved, { host, port, dir: copy })) });
     }
     for (const { host } of all)

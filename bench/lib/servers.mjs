@@ -22,9 +22,9 @@ import { reservePorts } from "../../dist/test/support/ports.js";
 
 /**
  * @typedef {{ name: "frond" | "nats-server" | "before", command: string, args: string[], version: string,
- *             overridden: boolean, root: string, cores?: string | undefined }} Side
+ *             overridden: boolean, root: string, cores?: string | undefined, env?: Record<string, string> }} Side
  *   `root`: the folder of the build, for loads that import it; "" for nats-server. `before`: another commit of Frond.
- *   `cores`: its servers run only on these.
+ *   `cores`: its servers run only on these. `env`: further variables for them.
  * @typedef {{ pid: number, port: number, msToInfo: number, stop: () => Promise<void> }} Server
  */
 
@@ -165,6 +165,7 @@ export async function startServer(side, config, installed) {
   const [command, ...args] = [...pinned, side.command, ...side.args, "-c", configFile];
   const child = spawn(command, args, {
     cwd: installed?.dir,
+    env: { ...process.env, ...side.env },
     stdio: ["ignore", log, log],
   });
   running.add(child);

@@ -27,7 +27,7 @@ export function keptFolder() {
 /** The imitation's executable, or why it cannot run here. @type {string | Error | undefined} */
 let imitation;
 
-function buildImitation() {
+export function buildImitation() {
   if (process.platform !== "linux") return new Error("the imitation needs Linux");
   const program = join(keptFolder(), "imitation");
   const words = ["build", "-o", program, ...readdirSync(SOURCE)];

@@ -161,6 +161,10 @@ func (d *device) receive(l *link, text string, words []string, body []byte) {
 		l.say("LS+ fleet.deliver.%s\r\n", d.name)
 		l.flush(true)
 	case words == nil:
+	case strings.HasPrefix(words[1], "fleet.deliver.") && strings.HasPrefix(words[2], "$JS.ACK."):
+		ack, _, _ := strings.Cut(words[2], "@")
+		l.publish(ack, "", "", "")
+		count("requests", 1)
 	case strings.Contains(words[1], ".fleet."):
 		l.awaitsReceipt = l.awaitsReceipt && !bytes.Contains(body, []byte("Nats-Time-Stamp"))
 	default:

@@ -3,8 +3,8 @@
 //
 // They send what a device of Frond 0.11.0 sends: TLS, S2, the JWT login, interest, statuses, and a probe and a fast
 // batch within a send window. They also keep its times: the pauses between attempts, the handshake timeouts, the wait
-// for acknowledgements, and the replacement of a silent link. They have no disk and no commands, and their retry of
-// single readings is simpler. Each dials from a loopback address of its own.
+// for acknowledgements, and the replacement of a silent link. They have no disk, they acknowledge a request without
+// answering it, and their retry of single readings is simpler. Each dials from a loopback address of its own.
 package main
 
 import (

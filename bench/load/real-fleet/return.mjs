@@ -23,7 +23,7 @@ const POLL_MS = 250;
 /**
  * Each host gets an equal share of the devices.
  * @param {Pick<Job, "imitation" | "dir" | "names" | "leafPort">} job @param {typeof FULL} shape
- * @returns {Promise<Devices>}
+ * @returns {Promise<Devices & { counts: () => Promise<Record<string, number>> }>}
  */
 export async function imitatedDevices(
   { imitation, dir, names, leafPort },
@@ -53,6 +53,7 @@ export async function imitatedDevices(
   };
   await tell("count");
   return {
+    counts: () => tell("count"),
     async comeBack() {
       let counts = await tell("return");
       while (counts["waiting"] !== 0) counts = await sleep(POLL_MS).then(() => tell("count"));
