@@ -97,7 +97,9 @@ export const TOPICS = {
       ["The peak memory of a front with 500 links", "a front's peak memory"],
       ["Readings that were sent again", "readings sent again with fronts"],
       ["The same without fronts", "readings sent again without fronts"],
-    ].map(([title = "", line = ""]) => figure(title, `1,000 devices with and without fronts: ${line}`)),
+    ].map(([title = "", line = ""]) =>
+      figure(title, `1,000 devices with and without fronts: ${line}`),
+    ),
   ],
   "full-hub": [
     ...[

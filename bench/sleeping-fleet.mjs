@@ -85,8 +85,11 @@ for (let added = 0; added < sleeping; added += PART) {
 showMemory(`with ${sleeping} sleeping ones too`);
 
 await measure("The list", async () => {
+  // The exit code is not 0 while a device is offline.
+  const { stdout, stderr } = await office("ls", "--json").catch((error) => error);
+  if (stdout === "") throw new Error(`the list has failed: ${stderr}`);
   /** @type {{ state: string }[]} */
-  const rows = JSON.parse((await office("ls", "--json")).stdout);
+  const rows = JSON.parse(stdout);
   const online = rows.filter(({ state }) => state === "online").length;
   if (rows.length !== linked + sleeping + 1 || online !== linked + 1)
     throw new Error(`the list has ${rows.length} devices, and ${online} are online`);

@@ -162,7 +162,7 @@ const LIBRARY_TYPES = [
   "FleetManager",
 ];
 
-const SIZING_TOPICS = new Set(["full-hub", "running"]);
+const SIZING_TOPICS = new Set(["full-hub", "running", "fronts"]);
 const NICHE_TOPICS = new Set(["streams", "fleet"]);
 /** @param {(name: string) => boolean} isWanted */
 const topics = (isWanted) =>

@@ -67,10 +67,16 @@ export async function startCluster({ side, dir, fronts, port, monitorPort }, sto
 export const cpuSecondsOf = (machines) =>
   machines.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
 
-/** Waits for a second in which the machines have little to do. @param {{ pid: number }[]} machines */
+/** Waits for a second in which the machines have little to do, but at most a minute. @param {{ pid: number }[]} machines */
 export async function calm(machines) {
-  for (let before = -Infinity; cpuSecondsOf(machines) - before > CALM; await sleep(1000))
+  for (
+    let left = 60, before = -Infinity;
+    left > 0 && cpuSecondsOf(machines) - before > CALM;
+    left--
+  ) {
     before = cpuSecondsOf(machines);
+    await sleep(1000);
+  }
 }
 
 /**
