@@ -23,9 +23,13 @@ export function fleetIn(home: string, ...words: string[]): string {
 }
 
 export function writeSampleOffice(folder: string): void {
-  const home = join(folder, "office");
+  writeOffice(join(folder, "office"), "--hub localhost");
+  writeOffice(join(folder, "office-fronts"), "--hub a.test b.test c.test --front x.test y.test");
+}
+
+function writeOffice(home: string, flags: string): void {
   mkdirSync(home);
-  fleetIn(home, "create", "acme", "--hub", "localhost");
+  fleetIn(home, "create", "acme", ...flags.split(" "));
   // A context has absolute paths, and `create` writes it again.
   for (const name of [".config", ".cache"])
     rmSync(join(home, name), { recursive: true, force: true });

@@ -8,19 +8,21 @@ import { startServer } from "../../src/server/index.ts";
 import { copyOf, releasesWith } from "./releases.ts";
 import { fleetIn, START_AHEAD } from "./sample-office.ts";
 
-for (const release of releasesWith("office"))
-  test(`${release}: create renews an office, and keeps its account, authority and key`, () => {
-    const home = copyOf(release, "office");
-    const text = (name: string): string => readFileSync(join(home, "acme", name), "utf8");
-    const identity = () => [
-      JSON.parse(text("fleet.json")).account,
-      text("ca.pem"),
-      text("config.key"),
-    ];
-    const before = identity();
-    fleetIn(home, "create", "acme");
-    deepEqual(identity(), before);
-  });
+for (const sample of ["office", "office-fronts"])
+  for (const release of releasesWith(sample))
+    test(`${release}: create renews an ${sample}, and keeps its account, authority and key`, () => {
+      const home = copyOf(release, sample);
+      const text = (name: string): string => readFileSync(join(home, "acme", name), "utf8");
+      const identity = () => [
+        JSON.parse(text("fleet.json")).account,
+        JSON.parse(text("fleet.json")).fronts,
+        text("ca.pem"),
+        text("config.key"),
+      ];
+      const before = identity();
+      fleetIn(home, "create", "acme");
+      deepEqual(identity(), before);
+    });
 
 for (const release of releasesWith("killed"))
   test(`${release}: a killed server keeps the changes and the start of its consumers, and counts the stop`, async (t) => {

@@ -8,6 +8,8 @@ import { someOf } from "./words.ts";
 
 /** In the `server_tags` of each member whose `default_max_consumers` is -1. No API shows that option itself to an account. */
 export const BEHIND_FRONTS_TAG = "behind-fronts";
+/** Every server of a cluster answers this to the users of an account. */
+export const ACCOUNT_PING = "$SYS.REQ.ACCOUNT.PING.STATZ";
 /** In the metadata of the command stream: the fronts' server names, separated by spaces. */
 const FRONTS_KEY = "frond.fronts";
 /** A front that is down must not hold up the list for a whole timeout. */
@@ -24,9 +26,7 @@ async function* servers({ nc, timeout }: JetStreamApi): AsyncGenerator<Server> {
   try {
     const maxWait = Math.min(timeout, MAX_ANSWER_TIME) + (await nc.rtt());
     const request = JSON.stringify({ include_unused: true });
-    for await (const msg of await nc.requestMany("$SYS.REQ.ACCOUNT.PING.STATZ", request, {
-      maxWait,
-    }))
+    for await (const msg of await nc.requestMany(ACCOUNT_PING, request, { maxWait }))
       yield msg.json<{ server?: Server }>().server ?? {};
   } catch {
     // The caller goes on with the answers so far.

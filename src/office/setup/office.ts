@@ -37,8 +37,8 @@ export interface FleetAccount {
   hasUser(name: string): boolean;
   /** The login of a user with all rights, which is created if it is missing. */
   ensureUser(name: string): Promise<string>;
-  /** The same for a user with these permissions. Throws if the user exists and has others. */
-  ensureLimitedUser(name: string, permissions: Permissions): Promise<string>;
+  /** The same for a user with these permissions. Throws if the user exists, and has neither them nor the `earlier` ones. */
+  ensureLimitedUser(name: string, permissions: Permissions, earlier: Permissions): Promise<string>;
   /** Whether the login is readable and not revoked. */
   admits(login: string): boolean;
   /** Throws for a name that a device cannot have. */

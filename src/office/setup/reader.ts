@@ -4,6 +4,7 @@ import { printable } from "../../core/index.ts";
 import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import { READINGS_STREAM } from "../../fleet/contract/readings.ts";
+import { ACCOUNT_PING } from "../manager/fronts.ts";
 import { type Archive, type Manifest, READER_CREDS, READER_URLS, writeArchive } from "./archive.ts";
 import { SetupError } from "./errors.ts";
 import { FleetFolder, withLock } from "./folder.ts";
@@ -24,7 +25,7 @@ const inboxOf = (name: string): string => `_INBOX.${name}`;
  * A reader gets no message of the commands or results, which can hold a configuration or a log. It may
  * subscribe only to its inbox, because a confining hub accepts those subjects for replies and deliveries.
  */
-function readerPermissions(name: string): Permissions {
+function readerPermissions(name: string, hasFronts: boolean): Permissions {
   const own = `${READINGS_STREAM}.${name}`;
   const calls = [
     "INFO",
@@ -49,7 +50,11 @@ function readerPermissions(name: string): Permissions {
     ["", "hub.*.", "_.*."].map((domain) => `$JS.${verb}.${domain}${own}.>`),
   );
   return {
-    publish: [...calls.map((call) => `$JS.API.${call}`), ...acks],
+    publish: [
+      ...calls.map((call) => `$JS.API.${call}`),
+      ...acks,
+      ...(hasFronts ? [ACCOUNT_PING] : []),
+    ],
     subscribe: [`${inboxOf(name)}.>`],
   };
 }
@@ -82,14 +87,15 @@ export function issueReader(
     const path = folder.path(`readers/${name}.tar`);
     let key: ReaderReport["key"] = account.hasUser(name) ? "kept" : "created";
     if (key === "created") await checkNoKeyIsLost(path, account, READER_CREDS);
-    let login = await account.ensureLimitedUser(name, readerPermissions(name));
+    const permissions = readerPermissions(name, record.fronts !== undefined);
+    let login = await account.ensureLimitedUser(name, permissions, readerPermissions(name, false));
     if (!account.admits(login)) {
       if (replaceKeys === null) {
         rmSync(path, { force: true });
         throw new SetupError(`${name} is revoked. To give it a new key, add --replace`);
       }
       await checkNoKeyIsLost(path, account, READER_CREDS);
-      login = (await replaceKeys(folder, [name], readerPermissions(name))).get(name) as string;
+      login = (await replaceKeys(folder, [name], permissions)).get(name) as string;
       key = "replaced";
     }
     makeFoldersDurably(folder.path("readers"));

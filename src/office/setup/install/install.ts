@@ -1,6 +1,6 @@
 /** Installs an archive: it computes a plan, checks it, applies it, and undoes it if the server does not start. */
 import { posix } from "node:path";
-import type { Options } from "../../../config/index.ts";
+import { isFront, type Options } from "../../../config/index.ts";
 import { namedFiles, neededFiles } from "../../../config/named-files.ts";
 import { messageOf, printable } from "../../../core/index.ts";
 import type { Login } from "../../../server/fleet/trial-login.ts";
@@ -148,7 +148,9 @@ async function checkPorts(
 ): Promise<string[]> {
   const own = loaded === null || service?.state === "stopped" ? [] : listenersOf(loaded.options);
   const added = listenersOf(options).filter((wanted) => !own.some((one) => covers(one, wanted)));
-  const texts = (await takenAmong(added)).map((listener) => takenText(listener, isDevice));
+  const texts = (await takenAmong(added)).map((listener) =>
+    takenText(listener, isDevice, isFront(options)),
+  );
   if (service?.state === "stopped" || (service?.state === "running" && loaded !== null))
     return texts;
   for (const text of texts) warn(text);

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { someOf } from "../../../../../office/manager/words.ts";
 import type { CreateReport } from "../../../../../office/setup/create.ts";
-import type { Hub } from "../../../../../office/setup/plan.ts";
+import { type Hub, isCluster } from "../../../../../office/setup/plan.ts";
 import { FRONTS_NATS_VERSION } from "../../../../../office/setup/templates.ts";
 import { outLine } from "../../../text/output.ts";
 import { shellWord } from "../../../text/shell-words.ts";
@@ -18,10 +18,12 @@ export function printFrontSteps(report: CreateReport): void {
   const { folder, before, needsPush } = report;
   const { config, membersTakeLinks } = folder.record;
   const dir = shellWord(folder.dir);
-  if (config === undefined) printFirstInstall(report);
+  // A cluster that replaces one hub starts with empty streams.
+  const isEmpty = config === undefined || before === null || !isCluster(before);
+  if (isEmpty) printFirstInstall(report);
   else printInstalls(report);
-  if (config === undefined) printStep("Then add devices:", `frond fleet issue ${dir} NAME...`);
-  else if (needsPush || membersTakeLinks)
+  if (isEmpty) printStep("Then add devices:", `frond fleet issue ${dir} NAME...`);
+  if (needsPush || membersTakeLinks)
     printStep(
       "Then send device.conf to the devices. A request expires, so repeat this weekly while any device sleeps:",
       `frond fleet push ${dir} '*' --no-wait`,
@@ -40,9 +42,9 @@ export function printFrontSteps(report: CreateReport): void {
 }
 
 function printFirstInstall({ folder }: CreateReport): void {
-  const { hubs, fronts = [], ports } = folder.record;
+  const { hubs, fronts = [], ports, membersTakeLinks } = folder.record;
   printStep(
-    `Next, copy each archive in ${join(folder.dir, "hubs")} to its machine. The members need ${NEEDS}, and the fronts Frond. Open the fronts' port ${ports.leafPort} to the devices, the members' ${ports.port} to the office, and ${ports.clusterPort} of all to each other. Run there:`,
+    `Next, copy each archive in ${join(folder.dir, "hubs")} to its machine. The members need ${NEEDS}, and the fronts Frond. Open port ${ports.leafPort} of ${membersTakeLinks ? "all" : "the fronts"} to the devices, the members' ${ports.port} to the office, and ${ports.clusterPort} of all to each other. Run there:`,
     ...installCommands(folder, [...hubs, ...fronts]),
   );
   outLine(

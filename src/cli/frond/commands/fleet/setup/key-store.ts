@@ -76,7 +76,7 @@ export function accountOf(folder: FleetFolder): FleetAccount {
         await store.saveNewUsers(operator.name, account.name, [userIssuer(place, {}).create(name)]);
       return credsOf(place, store.user(operator.name, account.name, name));
     },
-    ensureLimitedUser: (name, permissions) => ensureLimitedUser(place, name, permissions),
+    ensureLimitedUser: (...args) => ensureLimitedUser(place, ...args),
     admits(login) {
       const jwt = decodeWhole(crypto, decoratedJwt(login));
       return jwt.ok && revokedAt(account, jwt.claims) === null;
@@ -89,6 +89,7 @@ async function ensureLimitedUser(
   place: Place,
   name: string,
   { publish, subscribe }: Permissions,
+  earlier: Permissions,
 ): Promise<string> {
   const { store, operator, account } = place;
   const names = store.users(operator.name, account.name).map((one) => one.name);
@@ -99,7 +100,11 @@ async function ensureLimitedUser(
   }
   const user = store.user(operator.name, account.name, name);
   const allowed = ["pub", "sub"].map((side) => membersOf(user.token.nats[side])["allow"]);
-  if (isDeepStrictEqual(allowed, [publish, subscribe])) return credsOf(place, user);
+  const accepted = [
+    [publish, subscribe],
+    [earlier.publish, earlier.subscribe],
+  ];
+  if (accepted.some((one) => isDeepStrictEqual(allowed, one))) return credsOf(place, user);
   throw new CliError(`the user ${name} exists with other permissions: choose another name`);
 }
 
