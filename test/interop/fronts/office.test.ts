@@ -211,6 +211,11 @@ test("a cluster that gains fronts keeps its logins, and loses its limit", { skip
   await fleet.run("frond fleet push acme pump-1 pump-2");
   equal((await commandsOf(fleet)).max_consumers, -1);
   await fleet.catchesUp();
+  // The earlier reader may not ask the fronts, and must not take that for their absence.
+  await fleet.run("frond fleet install acme/readers/board.tar --dir board");
+  const { text } = await fleet.shell("frond --context acme-board fleet");
+  match(text, /pump-2/);
+  doesNotMatch(text, /front|violation/i);
   await eventually("the last step", () => fleet.run("frond fleet create acme --fronts-only"));
   // The members still run with their port.
   fleet.site.refuses("frond fleet revoke acme pump-2", /devices can still link to acme-hub-/);
