@@ -221,6 +221,13 @@ export class MemoryBus implements Bus {
     return this.isLeafLinked ? this.leafLink : null;
   }
 
+  /** The ID of the newest leaf link, which has interest in every subject. */
+  newestLeaf = 0;
+
+  newestLeafFor(): number {
+    return this.newestLeaf;
+  }
+
   isClosed(link: object): boolean {
     return link !== this.leafLink;
   }

@@ -61,6 +61,8 @@ export interface Bus {
   hasInterest(subject: Latin1): boolean;
   /** As `hasInterest`, but wildcard subscriptions do not count. */
   hasExactInterest(subject: Latin1): boolean;
+  /** The highest ID of the leaf links with interest in this subject, or 0. A later link has a higher one. */
+  newestLeafFor(subject: Latin1): number;
   /** Whether the account has a leaf link in either role. */
   hasLeafLinks(): boolean;
   /** Makes a reusable destination for deliveries. It holds no resources until it is watched. */

@@ -10,8 +10,11 @@
  * that interest goes, and requests a consumer as soon as it returns.
  *
  * A response or heartbeat that is overdue may only wait behind data on a slow line, and a new consumer
- * would send that data again. So the follower first asks for an echo, which waits in the same queues.
- * It gives up only if the echo arrives first.
+ * would send that data again. So silence alone never ends a consumer:
+ *
+ * 1. When something is overdue, the follower becomes `requesting`, keeps listening, and asks for an echo.
+ * 2. The echo waits in the same queues. If the overdue item arrives first, the follower goes on.
+ * 3. If the echo arrives first, the item is lost, and the follower requests a new consumer.
  */
 import { effort, type Latin1, latin1ToUtf8, type Millis, type WallTime } from "../../core/index.ts";
 import { type ApiError, apiError } from "../base/errors.ts";
@@ -47,16 +50,18 @@ const MAX_RESET_TIMEOUT: Millis = 5000;
 /** The origin counts as silent after this long, or after three heartbeats if that is longer. */
 const MAX_SILENCE: Millis = 10_000;
 const MISSED_HEARTBEATS = 3;
-/** The same after a reconnect or a stall. */
+/** The same after a stall, and after a new link that may lead to the origin. */
 const MAX_SILENCE_IN_DOUBT: Millis = 1300;
 /** Time for a new link's interest to arrive. */
 const RECONNECT_PAUSE: Millis = 100;
+const LINK_CHECK_INTERVAL: Millis = 500;
 /** Thousands of first requests at once would time out in the origin's queue, and be repeated. */
 const FOLLOWERS_PER_WAVE = 100;
 const WAVE_INTERVAL: Millis = 200;
 const NOT_READY_PAUSE: Millis = 50;
 /** Making a follower, or one of its requests. */
 export const FOLLOWER_EFFORT = 1024;
+const NO_HEARTBEATS = "the origin stopped sending heartbeats";
 const ERR_INVALID_JSON = 10_025;
 const ERR_API_LEVEL = 10_185;
 const ERR_IDENTITY = 10_225;
@@ -76,6 +81,8 @@ export class Follower {
   readonly #target: SourcingTarget;
   readonly #delivery: DeliveryReader;
   readonly #timer: Timer;
+  /** New links have their own timer, so that a steady series of them postpones no timeout. */
+  readonly #linkTimer: Timer;
   readonly #api: Target;
   readonly #apiWatch: Closable;
   readonly #notBefore: Millis;
@@ -87,6 +94,9 @@ export class Follower {
   #echo: { readonly reply: Closable; readonly request: ConsumerRequest } | null = null;
   /** The leaf link over which the session's response came. */
   #link: object | null = null;
+  #linkUpAt: Millis = 0;
+  /** The ID of the newest leaf link that the last request or echo could take. */
+  #newestAsked = 0;
   /** The deliver subject of the last request. */
   #deliverSubject: Latin1 = "";
   #failures = 0;
@@ -96,8 +106,8 @@ export class Follower {
   #checkedAt: Millis = 0;
   #subscribesEarly = false;
   #isSaveDue = false;
-  /** Whether silent sessions have been logged since anything last arrived. */
-  #hasWarnedOfSilence = false;
+  /** What has happened since anything last arrived on a deliver subject. See `#noteSilence`. */
+  #silence: "none" | "lateAnswer" | "excused" | "logged" = "none";
 
   /** `isNew`: the origin was just added to the stream. `rank`: its place among those that start. */
   constructor(
@@ -113,6 +123,7 @@ export class Follower {
     this.position = position;
     this.#delivery = new DeliveryReader(origin, () => target.host.random());
     this.#timer = target.host.timer(() => this.#timeout());
+    this.#linkTimer = target.host.timer(() => this.#checkLink());
     this.#api = target.bus.target(consumerRequest(target, origin, position, 4).subject);
     this.#apiWatch = this.#api.watchInterest((isThere) => {
       const pause = isThere ? this.#notBefore - target.host.now() : 0;
@@ -127,15 +138,13 @@ export class Follower {
   /** A leaf link has come up. It may replace a dead one without any change of interest. */
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
-    this.#failures = 0;
     // What was on its way is lost, and the consumer would only send what follows the gap.
     if (this.#link !== null && this.#target.bus.isClosed(this.#link)) this.#enter("retrying");
-    if (this.state === "active") this.#expectSoon();
-    else if (this.state === "retrying") this.#timer.set(RECONNECT_PAUSE);
-    else {
-      const due = this.#requestedAt + FIRST_RESPONSE_TIMEOUT - this.#target.host.now();
-      this.#timer.set(Math.max(RECONNECT_PAUSE, due));
-    }
+    this.#linkUpAt = this.#target.host.now();
+    if (this.state === "retrying") {
+      this.#failures = 0;
+      this.#timer.set(RECONNECT_PAUSE);
+    } else if (!this.#linkTimer.isSet) this.#linkTimer.set(LINK_CHECK_INTERVAL);
   }
 
   /** `isRemoved`: nobody will continue, so the origin may delete the consumer. */
@@ -157,6 +166,7 @@ export class Follower {
 
   #enter(state: FollowerState): void {
     this.state = state;
+    this.#linkTimer.clear();
     this.#reply?.close();
     this.#session?.close();
     this.#probe?.close();
@@ -164,9 +174,25 @@ export class Follower {
     this.#reply = this.#session = this.#probe = this.#echo = this.#link = null;
   }
 
-  #expectSoon(): void {
+  /**
+   * A new link matters only if it offers the origin's API. Its interest may come late, so this check
+   * repeats until the origin is heard, or until the ordinary timeout has had its turn.
+   */
+  #checkLink(): void {
+    const { bus, host } = this.#target;
+    const [now, heardAt] = [host.now(), this.heardAt ?? 0];
+    if (heardAt > this.#linkUpAt || now - this.#linkUpAt > MAX_SILENCE) return;
+    const isQuiet = now - Math.max(heardAt, this.#requestedAt) >= MAX_SILENCE_IN_DOUBT;
+    if (isQuiet && bus.newestLeafFor(this.#api.subject) > this.#newestAsked) {
+      this.#failures = 0;
+      this.#overdue();
+    } else this.#linkTimer.set(LINK_CHECK_INTERVAL);
+  }
+
+  /** Starts a timeout, which anything that arrives from now on extends. */
+  #expectWithin(time: Millis): void {
     this.#checkedAt = this.#target.host.now();
-    this.#timer.set(MAX_SILENCE_IN_DOUBT);
+    this.#timer.set(time);
   }
 
   #request(attempt = 0): void {
@@ -195,9 +221,21 @@ export class Follower {
 
   #send(request: ConsumerRequest): void {
     this.#requestedAt = this.#target.host.now();
+    this.#newestAsked = this.#target.bus.newestLeafFor(this.#api.subject);
     const longest = this.origin.config.consumer ? MAX_RESET_TIMEOUT : MAX_RESPONSE_TIMEOUT;
     this.#timer.set(Math.min(FIRST_RESPONSE_TIMEOUT * 2 ** this.#failures, longest));
     send(this.#target.bus, request.subject, request.body, request);
+  }
+
+  #overdue(): void {
+    if (this.state === "requesting") {
+      this.#failures++;
+      if (this.#silence === "none") this.#silence = "lateAnswer";
+      const cause = this.#reply === null ? "; on a slow line, a large message may delay it" : "";
+      this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"${cause}`);
+      if (this.#reply !== null) this.#listenMeanwhile();
+    }
+    this.#askForEcho();
   }
 
   #askForEcho(): void {
@@ -213,12 +251,13 @@ export class Follower {
 
   /** What was overdue is lost. */
   #echoed(): void {
+    // While a response is awaited, a session only listens and has not started.
     const session = this.#reply === null ? this.#session : null;
     if (session?.isStalled === true) return this.#stalled();
     // After a reconnect the echo is requested early, which says nothing about the deliver subject.
     const silence = this.#requestedAt - (this.heardAt ?? 0);
     if (session?.isSilent === true && silence >= this.#maxSilence) this.#noteSilence();
-    else if (session !== null) this.#noteError("the origin stopped sending heartbeats");
+    else if (session !== null) this.#noteError(NO_HEARTBEATS);
     this.#request();
   }
 
@@ -228,8 +267,7 @@ export class Follower {
     this.#echo = null;
     this.state = "active";
     this.#failures = 0;
-    this.#checkedAt = this.#target.host.now();
-    this.#timer.set(this.#maxSilence);
+    this.#expectWithin(this.#maxSilence);
   }
 
   #respond(message: Inbound, attempt: number): void {
@@ -314,9 +352,9 @@ export class Follower {
     this.apiError = null;
     this.#failures = 0;
     this.pending = consumer.pending;
-    this.heardAt = this.#checkedAt = host.now();
+    this.heardAt = host.now();
     this.#maxSilence = Math.max(MAX_SILENCE, MISSED_HEARTBEATS * consumer.heartbeat);
-    this.#timer.set(this.#maxSilence);
+    this.#expectWithin(this.#maxSilence);
     this.#delivery.expect(consumer.name, position.identity);
     this.#session.start(consumer);
   }
@@ -330,7 +368,7 @@ export class Follower {
       isNamed: Boolean(this.origin.config.consumer),
       heard: (pending) => {
         this.heardAt = host.now();
-        this.#hasWarnedOfSilence = false;
+        this.#silence = "none";
         if (this.#echo !== null) this.#resume();
         if (pending !== null) this.pending = pending;
         else if (advanceCheckpoint(this.#target.store, this.position)) this.save();
@@ -340,7 +378,7 @@ export class Follower {
         this.#isSaveDue = true;
         host.defer(this.#saveDeferred);
       },
-      stalled: () => this.#expectSoon(),
+      stalled: () => this.#expectWithin(MAX_SILENCE_IN_DOUBT),
       ended: (end) => this.#ended(end),
     });
   }
@@ -377,28 +415,31 @@ export class Follower {
 
   #timeout(): void {
     const heardAt = this.heardAt ?? 0;
-    if (this.state === "requesting") {
-      this.#failures++;
-      this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"`);
-      if (this.#reply !== null) this.#listenMeanwhile();
-      this.#askForEcho();
-    } else if (this.state !== "active") this.#request();
-    else if (heardAt > this.#checkedAt) {
+    if (this.state === "active" && heardAt > this.#checkedAt) {
       this.#checkedAt = heardAt;
       this.#timer.set(heardAt + this.#maxSilence - this.#target.host.now());
-    } else this.#askForEcho();
+    } else if (this.state === "active" || this.state === "requesting") this.#overdue();
+    else this.#request();
   }
 
+  /**
+   * Blames the deliver subject for a silent session. An outage that holds back the subscription has
+   * the same effect, but it also delays a response or echo. In that case only a second session counts.
+   */
   #noteSilence(): void {
+    if (this.#silence === "lateAnswer") {
+      this.#silence = "excused";
+      return this.#noteError(NO_HEARTBEATS);
+    }
     const { kind, config } = this.origin;
     const subject = config.consumer?.deliver_subject ?? this.origin.deliverSubject(">");
     const text = `the origin has answered, but no message or heartbeat has arrived; the likely cause is that permissions, filters or imports do not let "${subject}" through`;
-    if (!this.#hasWarnedOfSilence)
+    if (this.#silence !== "logged")
       this.#target.host.log(
         "warn",
         `JetStream ${kind} "${config.name}" of ${this.#label}: ${text}`,
       );
-    this.#hasWarnedOfSilence = true;
+    this.#silence = "logged";
     this.#noteError(text);
   }
 

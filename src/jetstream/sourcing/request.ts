@@ -31,6 +31,7 @@ const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
  */
 export const API_LEVELS = { source: [5, 4, 0], mirror: [4, 0] } as const;
 
+/** An origin that has no levels refuses the echo for its body, which names no stream. */
 const UNKNOWN_LEVEL = 9999;
 
 export interface ConsumerRequest {
@@ -82,6 +83,8 @@ export function consumerRequest(
   const { name: stream, consumer } = origin.config;
   let header = level === 0 ? "" : appendHeader("", REQUIRED_API_LEVEL, String(level));
   if (level === 5) header = appendHeader(header, IDENTITY_HEADER, position.identity);
+  // The response to a reset has the identity only on request. A mirror warns if that has changed.
+  else if (consumer) header = appendHeader(header, IDENTITY_HEADER, "");
   if (consumer) {
     const name = consumer.name ?? "";
     return {

@@ -152,6 +152,15 @@ export class AccountBus implements Bus {
     return false;
   }
 
+  newestLeafFor(subject: Latin1): number {
+    let newest = 0;
+    for (const { values } of this.account.sublist.buckets(subject)) {
+      for (const { link } of values)
+        if (link.kind === KIND_LEAF) newest = Math.max(newest, link.id);
+    }
+    return newest;
+  }
+
   hasExactInterest(subject: Latin1): boolean {
     return this.account.sublist.buckets(subject).some(({ values }) => {
       const [first] = values;

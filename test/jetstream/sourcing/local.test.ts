@@ -290,6 +290,23 @@ test("a work queue that is created again with its named consumer loses nothing",
   }
 });
 
+test("a mirror with a named consumer warns that its origin was created again", () => {
+  const h = withOrigin({ retention: "workqueue" });
+  const named = { name: "C", deliver_subject: "to" };
+  const config = { ...named, durable_name: "C", ack_policy: "flow_control" };
+  h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config });
+  put(h, "a");
+  target(h, { mirror: { name: "O", consumer: named } });
+  h.advance(5000);
+  h.api("STREAM.DELETE.O");
+  h.addStream({ name: "O", subjects: ["o.>"], retention: "workqueue" });
+  put(h, "b", "c");
+  h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config });
+  h.advance(10_000);
+  deepEqual(bodies(h), ["a", "c"]);
+  equal(h.clock.lines.filter((line) => line.includes("up to sequence 1 are skipped")).length, 1);
+});
+
 test("added sources find their positions in one scan of the stream", (t) => {
   const h = withOrigin();
   put(h, "a", "b", "c", "a", "b");

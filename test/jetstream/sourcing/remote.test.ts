@@ -37,6 +37,20 @@ class Origin {
     this.respond(refusal(10_185));
   }
 
+  /** A leaf link comes up. Only one that leads to the origin has interest in its API. */
+  linkUp(leadsToOrigin = true): void {
+    if (leadsToOrigin) this.h.bus().newestLeaf++;
+    this.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+  }
+
+  /** Lets time pass while the link of another device comes up each second. */
+  advanceWithVisitors(seconds: number): void {
+    for (let second = 0; second < seconds; second++) {
+      this.linkUp(false);
+      this.h.advance(1000);
+    }
+  }
+
   get bodies(): string[] {
     return this.h.messages("T").map(({ body }) => body);
   }
@@ -180,7 +194,7 @@ test("after a link is replaced, a silent consumer is replaced within two seconds
   const origin = new Origin();
   origin.accept();
   origin.h.advance(3000);
-  origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+  origin.linkUp();
   origin.h.advance(1500);
   origin.echo();
   equal(origin.creations.length, 2);
@@ -192,11 +206,38 @@ test("a new link ends a consumer without an echo only if the consumer's own link
   bus.isLeafLinked = true;
   origin.accept();
   for (const creations of [1, 2]) {
-    origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+    origin.linkUp();
     origin.h.advance(5000);
     equal(origin.creations.length, creations);
     bus.leafLink = {};
   }
+});
+
+test("the links of other devices neither hasten nor postpone a request", () => {
+  for (const isAccepted of [false, true]) {
+    const [alone, visited] = [new Origin(), new Origin()];
+    if (isAccepted) for (const origin of [alone, visited]) origin.accept();
+    for (const seconds of [1, 8, 2, 120]) {
+      alone.h.advance(seconds * 1000);
+      visited.advanceWithVisitors(seconds);
+      equal(visited.requests.length, alone.requests.length);
+    }
+    visited.echo();
+    equal(visited.creations.length, 2);
+  }
+});
+
+test("a new link whose interest comes late ends the pause between two echoes", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.h.advance(60_000);
+  const asked = origin.requests.length;
+  origin.linkUp(false);
+  origin.h.advance(3000);
+  equal(origin.requests.length, asked);
+  origin.h.bus().newestLeaf++;
+  origin.h.advance(500);
+  equal(origin.requests.length, asked + 1);
 });
 
 test("heartbeats keep a consumer, and ten seconds of silence end it", () => {
@@ -244,10 +285,26 @@ for (const [kind, deliver, subject] of [
   });
 }
 
+test("after a late response or echo, only the second silent consumer blames the deliver subject", () => {
+  for (const [response, echo] of [
+    [20_000, 0],
+    [0, 20_000],
+  ] as const) {
+    const origin = new Origin();
+    for (const warnings of [0, 1, 1]) {
+      origin.h.advance(response);
+      origin.accept();
+      origin.h.advance(10_000 + echo);
+      origin.echo();
+      equal(origin.h.clock.lines.filter((line) => line.includes("permissions")).length, warnings);
+    }
+  }
+});
+
 test("a link that is replaced just after the origin's answer does not blame the deliver subject", () => {
   const origin = new Origin();
   origin.accept();
-  origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+  origin.linkUp();
   origin.h.advance(1999);
   origin.echo();
   match(lastError(origin), /stopped sending heartbeats/);
