@@ -1,7 +1,7 @@
-/** Mirrors and sources on a line where one message takes longer than the origin may be silent. */
-import { deepEqual, ok } from "node:assert/strict";
+/** Mirrors and sources across a line: slow messages, and links that come and go. */
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { MINUTE, SECOND, Site } from "./site.ts";
+import { MINUTE, SECOND, Site, stopAll } from "./site.ts";
 import { run } from "./virtual-time.ts";
 
 const [COUNT, SIZE] = [3, 200_000];
@@ -35,3 +35,51 @@ for (const retention of ["limits", "workqueue"]) {
     });
   }
 }
+
+test("an idle mirror whose heartbeats linger sends no request when other leaf nodes connect", async (t) => {
+  const site = await Site.start(t, {
+    up: 64,
+    roundTrip: 600,
+    hub: "jetstream { max_mem: 1GB, domain: hub }",
+    hubLeafnodes: "linger: 5s",
+    leaf: "jetstream { max_mem: 1GB, domain: leaf }",
+    leafnodes: "port: 7422",
+    spool: null,
+  });
+  await site.connect();
+  const mirror = { name: "T", external: { api: "$JS.hub.API" } };
+  await site.atLeaf.api("STREAM.CREATE.C", { name: "C", storage: "memory", mirror });
+  await run(20 * SECOND);
+  const requests = site.atLeaf.subscribe("$JS.hub.API.>");
+  for (let visit = 0; visit < 5; visit++) {
+    await site.startMachine();
+    await run(SECOND);
+  }
+  site.atHub.publish("t.a", site.body(1));
+  await run(5 * SECOND);
+  equal((await site.atLeaf.api("STREAM.INFO.C")).state.messages, 1);
+  deepEqual(requests.messages, []);
+});
+
+test("a source resumes within two seconds although the hub still holds the dead link", async (t) => {
+  const leaf = "jetstream { max_mem: 1GB, domain: leaf }";
+  const options = { up: 1000, roundTrip: 100, leaf, spool: null, stream: null, isNamed: false };
+  const site = await Site.start(t, options);
+  const copies = site.atHub.subscribe("copy");
+  await site.atHub.api("STREAM.CREATE.C", {
+    name: "C",
+    storage: "memory",
+    republish: { src: "o", dest: "copy" },
+    sources: [{ name: "O", external: { api: "$JS.leaf.API" } }],
+  });
+  await run(5 * SECOND);
+  for (const n of [1, 2]) {
+    await site.atLeaf.api("STREAM.CREATE.O", { name: "O", subjects: ["o"], storage: "memory" });
+    site.atLeaf.publish("o", site.body(n));
+    await site.connect();
+    await site.timeUntil("the copy", () => copies.count === n, n === 1 ? MINUTE : 2 * SECOND);
+    site.line.reset(false);
+    await stopAll([site.leaf], site.log);
+    await site.startLeaf();
+  }
+});
