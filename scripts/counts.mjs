@@ -1,13 +1,13 @@
 /**
  * Compares the syncs, written bytes, link bytes and round trips of the workloads in `test/counts` between
- * two builds, and then the generated links of `test/counts/links`. By default the builds are the previous
- * release and this checkout.
+ * two builds, and then runs the simulations of `test/counts/links` and `test/counts/mirrors` on both. By
+ * default the builds are the previous release and this checkout.
  *
  *     node scripts/counts.mjs [--before BUILD] [--after BUILD] [--rounds N] [WORD…]
  *
  * A BUILD is a built folder, or a version or commit, which is built from the git history once.
- * A WORD chooses the workloads that have it in their name. The word `generated-links` chooses the links,
- * which follow `FROND_SEED` and `FROND_SCALE`.
+ * A WORD chooses the workloads that have it in their name, or one simulation: `generated-links` or
+ * `generated-mirrors`, which follow `FROND_SEED` and `FROND_SCALE`, or `idle-sources`.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -19,9 +19,14 @@ import { commitSide } from "../bench/lib/servers.mjs";
 /** @typedef {{ root: string, version: string }} Build */
 /** @type {{ compare: (a: Build, b: Build, rounds: number, words: string[]) => Promise<boolean> }} */
 const { compare } = await import(new URL("../dist/test/counts/compare.js", import.meta.url).href);
-const LINKS = "generated-links";
-/** Earlier releases lack a part of the harness that the links use. */
-const FIRST_WITH_LINKS = "0.10.0";
+/** The program of each simulation, in `dist/test/counts`. */
+const SIMULATIONS = {
+  "generated-links": "links/main.js",
+  "generated-mirrors": "mirrors/main.js",
+  "idle-sources": "mirrors/idle.js",
+};
+/** Earlier releases lack a part of the harness that the simulations use. */
+const FIRST_WITH_HARNESS = "0.10.0";
 const order = new Intl.Collator("en", { numeric: true });
 const checkout = fileURLToPath(new URL("..", import.meta.url));
 /** @type {Record<string, { commit: string }>} */
@@ -53,14 +58,17 @@ function releaseBefore(version, isRelease) {
   return release;
 }
 
-/** @param {Build} before @param {Build} after @returns {boolean} whether no link has a fault */
-function compareLinks(before, after) {
-  console.log(`generated links, ${before.version} to ${after.version}`);
-  if ([before, after].some(({ version }) => order.compare(version, FIRST_WITH_LINKS) < 0)) {
-    console.log(`  not run: both builds must be ${FIRST_WITH_LINKS} or later`);
+/**
+ * @param {string} name @param {string} program @param {Build} before @param {Build} after
+ * @returns {boolean} whether it found no fault
+ */
+function simulate(name, program, before, after) {
+  console.log(`${name}, ${before.version} to ${after.version}`);
+  if ([before, after].some(({ version }) => order.compare(version, FIRST_WITH_HARNESS) < 0)) {
+    console.log(`  not run: both builds must be ${FIRST_WITH_HARNESS} or later`);
     return true;
   }
-  const args = [join(checkout, "dist/test/counts/links/main.js"), before.root, after.root];
+  const args = [join(checkout, "dist/test/counts", program), before.root, after.root];
   return spawnSync(process.execPath, args, { stdio: "inherit" }).status === 0;
 }
 
@@ -71,7 +79,9 @@ const before = buildOf(
   values.before ?? releaseBefore(after.version, (values.after ?? "") in releases),
 );
 const isAll = positionals.length === 0;
-const words = positionals.filter((word) => word !== LINKS);
+const words = positionals.filter((word) => !Object.hasOwn(SIMULATIONS, word));
 if ((isAll || words.length > 0) && !(await compare(before, after, rounds, words)))
   process.exitCode = 1;
-if ((isAll || positionals.includes(LINKS)) && !compareLinks(before, after)) process.exitCode = 1;
+for (const [name, program] of Object.entries(SIMULATIONS))
+  if ((isAll || positionals.includes(name)) && !simulate(name, program, before, after))
+    process.exitCode = 1;

@@ -9,6 +9,9 @@ import { reservePorts } from "../support/ports.ts";
 import { judge } from "./compare.ts";
 import { Line } from "./line.ts";
 import { faultsOf } from "./links/verdict.ts";
+import { planOf } from "./mirrors/plan.ts";
+import { FIXED } from "./mirrors/scenarios.ts";
+import { faultsOf as mirrorFaultsOf, idleFaultsOf } from "./mirrors/verdict.ts";
 import { ENVIRONMENT, METER } from "./site.ts";
 
 test("the meter counts each kind of write and sync once", () => {
@@ -58,4 +61,41 @@ test("a link fails if it is stuck, loses more, doubles its bytes, or is twice as
   deepEqual(faults({ firstSeconds: { a: 7.1, b: 40.1 }, lost: 2, bytes: 201 }), 4);
   const stuck = { firstSeconds: { a: null, b: 20 }, stuck: ["a"] };
   deepEqual([faults(stuck), faults(stuck, stuck), faults({ bytes: 900 }, stuck)], [1, 1, 0]);
+});
+
+test("a mirror fails on a gap, a repeat, a warning, fewer copies or doubled bytes, and if it must finish and does not", () => {
+  const before = {
+    copied: 9,
+    seconds: 5,
+    goesOn: true,
+    gaps: 0,
+    repeats: 0,
+    warnings: [],
+    bytes: 100,
+  };
+  const faults = (change: object, mustFinish = true) =>
+    mirrorFaultsOf(before, { ...before, ...change }, mustFinish).length;
+  deepEqual(faults({ seconds: 50, bytes: 200 }), 0);
+  deepEqual(faults({ gaps: 1, repeats: 1, warnings: ["stalled"], copied: 8, bytes: 201 }), 5);
+  const unfinished = { seconds: null, goesOn: false };
+  deepEqual([faults(unfinished), faults(unfinished, false), faults({ goesOn: false })], [1, 0, 1]);
+});
+
+test("a mirror must finish if its data fits into half of its time, unless the manual states a limit", () => {
+  const mustFinish = (change: object) =>
+    FIXED.slice(0, 1).every((one) => planOf({ ...one, ...change }).mustFinish);
+  const contacts = { outage: "short contacts" };
+  deepEqual([{}, contacts].map(mustFinish), [true, true]);
+  const excused = [
+    { load: 1.2 },
+    { ...contacts, size: 1_000_000 },
+    { ...contacts, retention: "workqueue" },
+  ];
+  deepEqual(excused.map(mustFinish), [false, false, false]);
+});
+
+test("idle sites fail on one more request or byte, an API error, or a missing message", () => {
+  const before = { requests: 3, errors: 0, bytes: 100, missing: 0 };
+  deepEqual(idleFaultsOf(before, before), []);
+  deepEqual(idleFaultsOf(before, { requests: 4, errors: 1, bytes: 101, missing: 1 }).length, 4);
 });

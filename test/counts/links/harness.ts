@@ -16,8 +16,16 @@ export type Harness = Pick<typeof sites, "startSimulated" | "connectOver" | "sto
 
 register("./one-clock.js", import.meta.url);
 
-export async function loadHarness(root: string): Promise<Harness> {
+async function loadHarness(root: string): Promise<Harness> {
   const load = (name: string) => import(pathToFileURL(join(root, "dist/test/lines", name)).href);
   // `site.js` comes first, because it replaces the timers before it loads the server.
   return { ...(await load("site.js")), ...(await load("line.js")), ...(await load("client.js")) };
+}
+
+/** Loads the two checkouts that the process's arguments name. */
+export async function loadBuilds(): Promise<Record<"older" | "newer", Harness>> {
+  const [older, newer] = process.argv.slice(2);
+  if (older === undefined || newer === undefined)
+    throw new Error("name two built checkouts, the older first");
+  return { older: await loadHarness(older), newer: await loadHarness(newer) };
 }

@@ -5,7 +5,7 @@
  *     node dist/test/counts/links/main.js OLDER NEWER
  */
 import { seedsOf } from "../../support/seeds.ts";
-import { loadHarness } from "./harness.ts";
+import { loadBuilds } from "./harness.ts";
 import { play } from "./play.ts";
 import { FIXED, type Scenario, scenarioOf } from "./scenarios.ts";
 import { faultsOf } from "./verdict.ts";
@@ -13,11 +13,7 @@ import { faultsOf } from "./verdict.ts";
 const SEEDS = 30;
 const LOG_LINES = 8;
 
-const [olderRoot, newerRoot] = process.argv.slice(2);
-if (olderRoot === undefined || newerRoot === undefined)
-  throw new Error("name two built checkouts, the older first");
-const older = await loadHarness(olderRoot);
-const newer = await loadHarness(newerRoot);
+const { older, newer } = await loadBuilds();
 
 /** Returns whether the scenario has no fault. Otherwise it prints the faults under the title. */
 async function check(title: string, scenario: Scenario): Promise<boolean> {
