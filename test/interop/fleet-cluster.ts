@@ -1,12 +1,21 @@
-/** A fleet's hub of three nats-server members behind haproxy, whose processes can be killed. */
+/** A fleet's hub of three nats-server members and any fronts behind haproxy, whose processes can be killed. */
 import { equal, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { connect, credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
+import { FLEET_CONFINE } from "../../src/config/frond-settings.ts";
 import { reservePorts } from "../support/ports.ts";
-import { frondCli, natsServer, type Program, runCli, Running, until } from "./servers.ts";
+import {
+  frondCli,
+  frondServer,
+  natsServer,
+  type Program,
+  runCli,
+  Running,
+  until,
+} from "./servers.ts";
 import { scaled } from "../support/seeds.ts";
 
 export const haproxy: Program = {
@@ -48,13 +57,16 @@ export class Victim {
   }
 }
 
+const FRONT_SETTINGS = `server_metadata { "frond.front": "true", "frond.confine": "${FLEET_CONFINE}" }`;
 export const KILLS = scaled(4);
 export const DEVICES = ["pump-1", "pump-2", "pump-3"];
 
-async function startCluster(t: TestContext, dir: string) {
-  const [clients = 0, leaves = 0, ...ports] = await reservePorts(2 + 9 + DEVICES.length);
+async function startCluster(t: TestContext, dir: string, frontCount: number) {
+  const portCount = 3 * (3 + frontCount);
+  const [clients = 0, leaves = 0, ...ports] = await reservePorts(2 + portCount + DEVICES.length);
   const portOf = (member: number, kind: number) => ports[3 * member + kind];
   const all = [0, 1, 2];
+  const ofFronts = Array.from({ length: frontCount }, (_, i) => all.length + i);
   frond(dir, "auth", "operator", "add", "Acme");
   frond(dir, "auth", "account", "add", "pumps", "--fleet");
   frond(dir, "auth", "user", "add", "office", "pumps", "--credential", "office.creds");
@@ -74,17 +86,20 @@ async function startCluster(t: TestContext, dir: string) {
       "90d",
     );
   const accounts = frond(dir, "auth", "operator", "config");
-  const members = all.map((i) => {
-    const config = `server_name: n${i}, listen: "127.0.0.1:${portOf(i, 0)}", jetstream { store_dir: n${i} }\n${accounts}
+  const machine = (kind: Program, i: number, role: string): Victim => {
+    const config = `server_name: n${i}, listen: "127.0.0.1:${portOf(i, 0)}", ${role}\n${accounts}
       leafnodes { listen: "127.0.0.1:${portOf(i, 1)}", no_advertise: true }
       cluster { name: hub, listen: "127.0.0.1:${portOf(i, 2)}", no_advertise: true
         routes: ${JSON.stringify(all.map((k) => `nats://127.0.0.1:${portOf(k, 2)}`))} }`;
-    return new Victim(t, natsServer, dir, `n${i}`, config);
-  });
-  await Promise.all(members.map((member) => member.start()));
+    return new Victim(t, kind, dir, `n${i}`, config);
+  };
+  const members = all.map((i) => machine(natsServer, i, `jetstream { store_dir: n${i} }`));
+  const fronts = ofFronts.map((i) => machine(frondServer, i, FRONT_SETTINGS));
+  await Promise.all([...members, ...fronts].map((one) => one.start()));
+  const backends = [all, frontCount > 0 ? ofFronts : all];
   const listeners = [clients, leaves].map(
     (port, kind) =>
-      `listen l${kind}\n  bind 127.0.0.1:${port}\n${all.map((i) => `  server n${i} 127.0.0.1:${portOf(i, kind)}\n`).join("")}`,
+      `listen l${kind}\n  bind 127.0.0.1:${port}\n${backends[kind]?.map((i) => `  server n${i} 127.0.0.1:${portOf(i, kind)}\n`).join("")}`,
   );
   const defaults =
     "defaults\n  mode tcp\n  retries 3\n  option redispatch 1\n  timeout connect 1s\n  timeout client 10m\n  timeout server 10m\n";
@@ -93,7 +108,7 @@ async function startCluster(t: TestContext, dir: string) {
     `global\n  maxconn 100\n${defaults}${listeners.join("")}`,
   );
   const balancer = new Running(t, [...haproxy.command, "-db", "-f", "haproxy.cfg"], dir);
-  return { members, balancer, clients, leaves, devicePorts: ports.slice(9) };
+  return { members, fronts, balancer, clients, leaves, devicePorts: ports.slice(portCount) };
 }
 
 export async function connectAgain(t: TestContext, options: object): Promise<NatsConnection> {
@@ -107,14 +122,16 @@ export async function connectAgain(t: TestContext, options: object): Promise<Nat
 export async function startFleet(
   t: TestContext,
   dir: string,
+  frontCount = 0,
 ): Promise<{
   members: Victim[];
+  fronts: Victim[];
   leaves: number;
   devicePorts: number[];
   office: NatsConnection;
   fleet: (...args: string[]) => string;
 }> {
-  const { members, clients, leaves, devicePorts } = await startCluster(t, dir);
+  const { members, fronts, clients, leaves, devicePorts } = await startCluster(t, dir, frontCount);
   const servers = `127.0.0.1:${clients}`;
   const office = await connectAgain(t, {
     servers,
@@ -139,5 +156,5 @@ export async function startFleet(
       ).code === 0,
   );
   fleet("add", ...DEVICES);
-  return { members, leaves, devicePorts, office, fleet };
+  return { members, fronts, leaves, devicePorts, office, fleet };
 }

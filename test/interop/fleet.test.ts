@@ -1,21 +1,13 @@
 /** A fleet below real hubs: other versions and shapes, and a cluster whose members and devices are killed. */
-import { deepEqual, match, ok } from "node:assert/strict";
+import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, headers } from "@nats-io/transport-node";
+import { connect } from "@nats-io/transport-node";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { Random } from "../../src/testing/simulator/random.ts";
 import { start } from "../server/peers.ts";
-import {
-  connectAgain,
-  DEVICES,
-  frond,
-  haproxy,
-  KILLS,
-  startFleet,
-  Victim,
-} from "./fleet-cluster.ts";
+import { killAtRandom } from "./fleet-chaos.ts";
+import { frond, haproxy } from "./fleet-cluster.ts";
 import {
   frondServer,
   natsServer,
@@ -25,7 +17,6 @@ import {
   until,
 } from "./servers.ts";
 import { PATIENT } from "../support/until.ts";
-import { FIRST_SEED } from "../support/seeds.ts";
 
 const HUBS = [
   { what: "nats-server 2.10", kind: natsServer210, more: "jetstream { store_dir: js }", via: null },
@@ -98,89 +89,5 @@ for (const { what, kind, more, via } of HUBS) {
 test(
   "random kills of members and devices behind haproxy lose no command",
   { skip: skipWithout(natsServer, haproxy) },
-  async (t) => {
-    const [dir, seed] = [directory(), FIRST_SEED];
-    const random = new Random(seed);
-    const { members, leaves, devicePorts, office, fleet } = await startFleet(t, dir);
-    const devices = await Promise.all(
-      DEVICES.map(async (name, i) => {
-        const config = `server_name: ${name}, listen: "127.0.0.1:${devicePorts[i]}", store_dir: ${name}
-        leafnodes { remotes: [{ url: "nats://127.0.0.1:${leaves}", credentials: "${name}.creds", fleet: true }] }`;
-        const victim = new Victim(t, frondServer, dir, name, config);
-        await victim.start();
-        const device = { name, victim, sent: [] as string[], got: [] as string[] };
-        const program = await connectAgain(t, { servers: `127.0.0.1:${devicePorts[i]}` });
-        program.subscribe(`commands.${name}.>`, {
-          callback: (_, m) => void device.got.push(`${m.subject} ${m.string()}`),
-        });
-        return device;
-      }),
-    );
-
-    const state = { isOver: false };
-    const publishing = devices.map(async ({ name, sent }) => {
-      for (let n = 1; !state.isOver; n++) {
-        const [subject, id] = [`commands.${name}.s${n % 2}`, headers()];
-        id.set("Nats-Msg-Id", `${name} ${n}`);
-        // The ID lets the publisher repeat a command whose acknowledgement a dying member has lost.
-        const publish = () => office.request(subject, `${n}`, { headers: id, timeout: 2000 });
-        await until("the hub to store a command", () =>
-          publish().then(
-            (m) => m.json<{ seq: number }>().seq > 0,
-            () => false,
-          ),
-        );
-        sent.push(`${subject} ${n}`);
-        await sleep(100);
-      }
-    });
-    for (let round = 0; round < KILLS; round++) {
-      // The first device is never killed, so it may repeat nothing.
-      const victims = round % 2 === 0 ? members : devices.slice(1).map(({ victim }) => victim);
-      const victim = victims[Math.floor(random.next() * victims.length)] as Victim;
-      await sleep(2000 * random.next());
-      await victim.kill();
-      await sleep(3000 * random.next());
-      await victim.start();
-      const before = devices.map(({ got }) => got.length);
-      await until("commands to flow again", () =>
-        devices.every(({ got }, i) => got.length > (before[i] ?? 0) + 2),
-      );
-    }
-    state.isOver = true;
-    await Promise.all(publishing);
-
-    const progress = () =>
-      JSON.stringify(devices.map(({ sent, got }) => sent.filter((one) => !got.includes(one))));
-    await until(
-      () => `all commands, with seed ${seed}: ${progress()}`,
-      () => progress() === "[[],[],[]]",
-    );
-    await until("an idle fleet", () =>
-      JSON.parse(fleet("--json")).every(
-        (one: { state: string; waiting: number }) => one.state === "online" && one.waiting === 0,
-      ),
-    );
-    for (const { victim, sent, got } of devices) {
-      const firsts = [...new Set(got)];
-      for (const subject of [".s0 ", ".s1 "])
-        deepEqual(
-          firsts.filter((one) => one.includes(subject)),
-          sent.filter((one) => one.includes(subject)),
-        );
-      ok(
-        got.length - firsts.length <= 2 * victim.kills,
-        `${got.length - firsts.length} repeats after ${victim.kills} kills`,
-      );
-    }
-    t.diagnostic(
-      `${devices.reduce((sum, { sent }) => sum + sent.length, 0)} commands, ${KILLS} kills`,
-    );
-    // A kill can lose a device's first status. The device repeats it when no receipt has come for 30 s.
-    await until("the status of every device", () =>
-      JSON.parse(fleet("--json")).every((one: { jwt_expires?: string }) =>
-        one.jwt_expires?.startsWith("20"),
-      ),
-    );
-  },
+  (t) => killAtRandom(t, 0),
 );
