@@ -1,27 +1,101 @@
-/** Readings and requests through the loss of a front or a member. */
-import { ok } from "node:assert/strict";
-import { test } from "node:test";
+/** Readings and requests through the loss of a front, of its routes, or of a member. */
+import { equal, match, notEqual, ok } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { FaultProxy } from "../../../src/testing/servers/fault-proxy.ts";
 import { natsServer, skipWithout } from "../servers.ts";
-import { FrontedFleet } from "./site.ts";
+import { eventually, FrontedFleet, type Machine, MEMBERS } from "./site.ts";
 
-test(
-  "each reading is stored once, and requests finish",
-  { skip: skipWithout(natsServer) },
-  async (t) => {
-    const fleet = await FrontedFleet.start(t);
-    const [device] = fleet.devices;
-    ok(device);
-    const endFlow = fleet.flow();
-    await fleet.catchesUp();
+const options = { skip: skipWithout(natsServer) };
 
-    await t.test("after a killed front", async () => {
-      const front = await fleet.frontOf(device);
-      await front.stop("SIGKILL");
+/** Restarts the front with a proxy in each of its routes, whichever end dials. */
+async function proxyRoutes(t: TestContext, front: Machine): Promise<FaultProxy[]> {
+  const { site, folder } = front;
+  const port = site.ports.clusterPort;
+  const proxies: FaultProxy[] = [];
+  await front.stop();
+  for (const host of [...MEMBERS, front.host]) {
+    const proxy = await FaultProxy.start({ host, port, passGossip: true });
+    t.after(() => proxy.close());
+    site.edit(`${folder}/server.conf`, `${host}:${port}"`, `127.0.0.1:${proxy.port}"`);
+    proxies.push(proxy);
+  }
+  await front.start();
+  return proxies;
+}
+
+test("each reading is stored once, and requests finish", options, async (t) => {
+  const fleet = await FrontedFleet.start(t);
+  const [device] = fleet.devices;
+  ok(device);
+  /** `fault` resolves with its repair. Readings flow before, during and after both. */
+  const after = (title: string, fault: () => Promise<() => unknown>) =>
+    t.test(`after ${title}`, async () => {
+      const endFlow = fleet.flow();
       await fleet.catchesUp();
-      await fleet.answers("killed-front");
-      await front.start();
+      // The fault meets a burst that is still on its way.
+      await device.publish(5000);
+      const repair = await fault();
+      await fleet.catchesUp();
+      await fleet.answers(title.replaceAll(" ", "-"));
+      await repair();
+      await Promise.all([...fleet.members, ...fleet.fronts].map((one) => one.healthy()));
+      await fleet.catchesUp();
+      endFlow();
+      await fleet.assertEachReadingOnce();
     });
 
+  await after("a killed front", async () => {
+    const front = await fleet.frontOf(device);
+    await front.stop("SIGKILL");
+    return () => front.start();
+  });
+
+  await after("a frozen front", async () => {
+    const { child } = (await fleet.frontOf(device)).running;
+    child.kill("SIGSTOP");
+    return () => child.kill("SIGCONT");
+  });
+
+  await after("a killed leader of the stream", async () => {
+    const leader = await fleet.leaderOf("READINGS");
+    await leader.stop("SIGKILL");
+    return () => leader.start();
+  });
+});
+
+test(
+  "devices leave a front whose routes go silent, and it returns with them",
+  options,
+  async (t) => {
+    const fleet = await FrontedFleet.start(t, { devices: [] });
+    const [cut, spare] = fleet.fronts;
+    ok(cut && spare);
+    const proxies = await proxyRoutes(t, cut);
+    await spare.stop();
+    await fleet.addDevices("pump-1", "pump-2");
+    await spare.start();
+    const endFlow = fleet.flow();
+    await fleet.catchesUp();
+    equal((await cut.links()).length, 2);
+
+    for (const proxy of proxies) {
+      proxy.refuse(true);
+      proxy.stall();
+    }
+    await eventually("the failed health check", async () => !(await cut.isHealthy()));
+    match((await cut.monitor("healthz")).error, /no route to a JetStream member/);
+    await fleet.catchesUp();
+    await fleet.answers("cut-off");
+    for (const device of fleet.devices) notEqual(await fleet.frontOf(device), cut);
+
+    for (const proxy of proxies) {
+      proxy.cut();
+      proxy.refuse(false);
+    }
+    await cut.healthy();
+    await spare.stop();
+    await fleet.catchesUp();
+    await fleet.answers("returned");
     endFlow();
     await fleet.assertEachReadingOnce();
   },

@@ -163,6 +163,11 @@ export class FrontedFleet {
     return fleet;
   }
 
+  /** An office that has not created the fleet yet. */
+  static async empty(t: TestContext): Promise<FrontedFleet> {
+    return new FrontedFleet(t, await Site.create(t, ""));
+  }
+
   private constructor(t: TestContext, site: Site) {
     this.#t = t;
     this.site = site;
@@ -180,13 +185,16 @@ export class FrontedFleet {
   /** Issues, installs and starts devices, and waits for their links. */
   async addDevices(...names: readonly string[]): Promise<void> {
     if (names.length > 0) await this.run(`frond fleet issue acme ${names.join(" ")}`);
-    for (const name of names) {
-      const device = new Device(this.site, `127.0.1.${this.devices.length + 1}`, frondServer, name);
-      this.devices.push(device);
-      device.install();
-      await device.start();
-      await device.running.said(/Connected leafnode/);
-    }
+    for (const name of names) await this.startDevice(name);
+  }
+
+  /** Installs and starts an issued device, and waits for its link. */
+  async startDevice(name: string): Promise<void> {
+    const device = new Device(this.site, `127.0.1.${this.devices.length + 1}`, frondServer, name);
+    this.devices.push(device);
+    device.install();
+    await device.start();
+    await device.running.said(/Connected leafnode/);
   }
 
   /** Unlike `site.shell`, it lets the devices' programs run meanwhile. */

@@ -110,13 +110,14 @@ export class Site {
     await nc.drain();
   }
 
-  /** Connects to the hub with the fleet's context. */
-  connect(): Promise<NatsConnection> {
+  /** Connects to the hub with the fleet's context, or to one of its members. */
+  connect(host = ""): Promise<NatsConnection> {
     const { url, creds, ca } = JSON.parse(this.read(".config/nats/context/acme.json"));
     const authenticator = credsAuthenticator(readFileSync(creds));
     // This client compares a certificate with "localhost" when it dials an IP address.
     const tls = { caFile: ca, checkServerIdentity: () => undefined };
-    return connect({ servers: url.split(","), authenticator, tls });
+    const servers = url.split(",").filter((one: string) => one.includes(`//${host}`));
+    return connect({ servers, authenticator, tls });
   }
 
   /** Calls the hub's JetStream API with the fleet's context. */
