@@ -1,4 +1,4 @@
-/** The devices' links while the members restart, in turn and all at once. */
+/** The devices' links while the members restart, in turn and together. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,9 +12,12 @@ const OUTAGE = scaled(10_000);
 test("the members restart", { skip: skipWithout(natsServer) }, async (t) => {
   const fleet = await FrontedFleet.start(t, { devices: ["pump-1", "pump-2", "pump-3"] });
   const { members, fronts, devices } = fleet;
+  const logins = (): number[] => devices.map((device) => device.logins);
+  const logs = (): string =>
+    [...fronts, ...devices].map(({ folder, running }) => `${folder}:\n${running.text}`).join("");
 
   await t.test("in turn, and no front closes a link", async () => {
-    const before = devices.map(({ logins }) => logins);
+    const before = logins();
     const endFlow = fleet.flow();
     for (const member of members) {
       await member.stop();
@@ -25,11 +28,20 @@ test("the members restart", { skip: skipWithout(natsServer) }, async (t) => {
     await fleet.answers("in-turn");
     endFlow();
     await fleet.assertEachReadingOnce();
-    deepEqual(
-      devices.map(({ logins }) => logins),
-      before,
-      [...fronts, ...devices].map(({ folder, running }) => `${folder}:\n${running.text}`).join(""),
-    );
+    deepEqual(logins(), before, logs());
+  });
+
+  await t.test("after two were down, and the third has kept the links up", async () => {
+    const [before, two] = [logins(), members.slice(1)];
+    await Promise.all(two.map((member) => member.stop()));
+    const endFlow = fleet.flow();
+    // Longer than a front waits before it closes its links.
+    await sleep(35_000);
+    await Promise.all(two.map((member) => member.start()));
+    await fleet.answers("two-down");
+    endFlow();
+    await fleet.assertEachReadingOnce();
+    deepEqual(logins(), before, logs());
   });
 
   await t.test("after all were down, and every device returns by itself", async () => {
