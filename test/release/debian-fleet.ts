@@ -8,18 +8,27 @@ import { DebianMachine } from "./debian-machine.ts";
 import { ROOT } from "./releases.ts";
 
 export const HOSTS = ["hub", "pump-1", "pump-2"];
+const hosts = [...HOSTS];
 export const namespaceOf = (host: string): string => `frond-${process.pid}-${host}`;
-const addressOf = (host: string): string => `192.0.2.${HOSTS.indexOf(host) + 1}`;
+const addressOf = (host: string): string => `192.0.2.${hosts.indexOf(host) + 1}`;
 export const machines = HOSTS.map((host) => new DebianMachine(namespaceOf(host)));
 export const [hub, device, clone] = machines as [DebianMachine, DebianMachine, DebianMachine];
 export const textOf = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 const ip = (words: string) => execFileSync("ip", words.split(" "));
 
+/** Adds a machine to those that `bootMachines` will boot. */
+export function addMachine(host: string): DebianMachine {
+  const machine = new DebianMachine(namespaceOf(host));
+  hosts.push(host);
+  machines.push(machine);
+  return machine;
+}
+
 function connectHosts(): void {
   const network = namespaceOf("switch");
   ip(`netns add ${network}`);
   ip(`-n ${network} link add br0 up type bridge`);
-  for (const host of HOSTS) {
+  for (const host of hosts) {
     const own = namespaceOf(host);
     ip(`netns add ${own}`);
     ip(`-n ${network} link add ${host} master br0 up type veth peer name eth0 netns ${own}`);
@@ -58,7 +67,7 @@ export const PACKAGE = join(
 
 /** Installs this package on each machine. */
 export async function bootMachines(file: string, resizable?: DebianMachine): Promise<void> {
-  const names = HOSTS.map((host) => `${addressOf(host)} ${host}.example.com\n`);
+  const names = hosts.map((host) => `${addressOf(host)} ${host}.example.com\n`);
   names.push(`${addressOf("hub")} apt.example.com\n`);
   connectHosts();
   for (const machine of machines) {
@@ -73,5 +82,5 @@ export async function bootMachines(file: string, resizable?: DebianMachine): Pro
 
 export async function removeMachines(): Promise<void> {
   for (const machine of machines) await machine.remove();
-  for (const host of [...HOSTS, "switch"]) spawnSync("ip", ["netns", "delete", namespaceOf(host)]);
+  for (const host of [...hosts, "switch"]) spawnSync("ip", ["netns", "delete", namespaceOf(host)]);
 }
