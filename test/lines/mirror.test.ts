@@ -83,3 +83,22 @@ test("a source resumes within two seconds although the hub still holds the dead 
     await site.startLeaf();
   }
 });
+
+test("a link that denies flow control responses is reported, and its source still advances", async (t) => {
+  const leaf = "jetstream { max_mem: 1GB, domain: leaf }";
+  const remote = 'deny_imports: ["$JS.FC.>"]';
+  const options = { up: 100_000, roundTrip: 20, leaf, remote, spool: null, stream: null };
+  const site = await Site.start(t, options);
+  await site.connect();
+  await site.atLeaf.api("STREAM.CREATE.O", { name: "O", subjects: ["o"], storage: "memory" });
+  for (let n = 1; n <= 15; n++) site.atLeaf.publish("o", `{"n":${n},`.padEnd(SIZE));
+  const copies = site.atHub.subscribe("copy");
+  await site.atHub.api("STREAM.CREATE.C", {
+    name: "C",
+    storage: "memory",
+    republish: { src: "o", dest: "copy" },
+    sources: [{ name: "O", external: { api: "$JS.leaf.API" } }],
+  });
+  await site.timeUntil("all copies", () => copies.count === 15, 20 * SECOND);
+  equal(site.log.filter((line) => line.includes("stalled on flow control")).length, 1);
+});

@@ -249,11 +249,11 @@ export class Follower {
     this.#send(this.#echo.request);
   }
 
-  /** What was overdue is lost. */
+  /** What was overdue is lost, unless the session suspects a stall. */
   #echoed(): void {
     // While a response is awaited, a session only listens and has not started.
     const session = this.#reply === null ? this.#session : null;
-    if (session?.isStalled === true) return this.#stalled();
+    if (session?.echoed() === true) return this.#resume();
     // After a reconnect the echo is requested early, which says nothing about the deliver subject.
     const silence = this.#requestedAt - (this.heardAt ?? 0);
     if (session?.isSilent === true && silence >= this.#maxSilence) this.#noteSilence();
@@ -261,7 +261,7 @@ export class Follower {
     this.#request();
   }
 
-  /** What was overdue has arrived. */
+  /** Ends the wait for an echo, and keeps the consumer. */
   #resume(): void {
     this.#echo?.reply.close();
     this.#echo = null;
@@ -378,7 +378,7 @@ export class Follower {
         this.#isSaveDue = true;
         host.defer(this.#saveDeferred);
       },
-      stalled: () => this.#expectWithin(MAX_SILENCE_IN_DOUBT),
+      suspectsStall: () => this.#expectWithin(MAX_SILENCE_IN_DOUBT),
       ended: (end) => this.#ended(end),
     });
   }
@@ -397,6 +397,7 @@ export class Follower {
   }
 
   #ended(end: SessionEnd): void {
+    if (end === "stalled") return this.#stalled();
     const { kind, config } = this.origin;
     this.#enter("retrying");
     if (end === "gap" || end === "missedStart") {

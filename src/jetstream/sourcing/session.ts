@@ -11,7 +11,7 @@ import type { RemoteConsumer } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
 
 /** `missedStart` is a gap before the first message. An error is the stream's refusal to store. */
-export type SessionEnd = "gap" | "missedStart" | ApiError;
+export type SessionEnd = "gap" | "missedStart" | "stalled" | ApiError;
 
 export interface SessionOwner {
   readonly delivery: DeliveryReader;
@@ -23,13 +23,15 @@ export interface SessionOwner {
   heard(pending: number | null): void;
   /** The position is about to change. */
   moving(): void;
-  /** `isStalled` has become true. */
-  stalled(): void;
+  /** The origin still waits for a flow control response, which may only be on its way. */
+  suspectsStall(): void;
   ended(end: SessionEnd): void;
 }
 
-/** Heartbeats that repeat an answered flow control request before the session counts as stalled. */
+/** Heartbeats that repeat an answered flow control request before a stall is suspected. */
 const MAX_STALLED_HEARTBEATS = 3;
+/** The count once an echo has followed those heartbeats. */
+const ECHOED = MAX_STALLED_HEARTBEATS + 1;
 /** A mirror with fewer pending messages answers direct gets. */
 const CAUGHT_UP = 10;
 /** Deliveries that may arrive before the response; more than the origin's first window. */
@@ -60,9 +62,14 @@ export class SourcingSession {
     this.#subscription = target.bus.subscribe(subject, (message) => this.#receive(message));
   }
 
-  /** On a slow line, these heartbeats may have left the origin before the response reached it. */
-  get isStalled(): boolean {
-    return this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS;
+  /**
+   * An echo has arrived. Returns whether the session needs the next heartbeat to decide on a stall.
+   * That is the first one that has surely left the origin after the flow control response was due there.
+   */
+  echoed(): boolean {
+    if (this.#stalledHeartbeats !== MAX_STALLED_HEARTBEATS) return false;
+    this.#stalledHeartbeats = ECHOED;
+    return true;
   }
 
   start(consumer: RemoteConsumer): void {
@@ -149,11 +156,13 @@ export class SourcingSession {
     const header = headerOf(message);
     const delivered = Number(getHeader(header, "Nats-Last-Consumer") ?? 0);
     const stalled = getHeader(header, "Nats-Consumer-Stalled");
-    if (stalled === undefined || !this.isStalled) this.#owner.heard(null);
+    const isSuspected = this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS;
+    if (stalled === undefined || !isSuspected) this.#owner.heard(null);
     if (delivered > 0 && delivered !== this.#consumerSeq) this.#gap();
     else if (stalled === undefined) this.#stalledHeartbeats = 0;
-    else if (this.#unsentResponses > 0 || this.isStalled) return;
-    else if (++this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS) this.#owner.stalled();
+    else if (this.#stalledHeartbeats === ECHOED) this.#owner.ended("stalled");
+    else if (this.#unsentResponses > 0 || isSuspected) return;
+    else if (++this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS) this.#owner.suspectsStall();
     else this.#confirm(stalled);
   }
 

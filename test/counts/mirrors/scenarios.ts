@@ -86,4 +86,18 @@ export const FIXED: readonly Scenario[] = [
   { ...FROM_A_SITE, retention: "workqueue", kbit: 32, roundTrip: 600, size: 1000 },
   // An outage holds back the subscription to the deliver subject, and the origin deletes the consumer.
   { ...OBJECT_CHUNKS, seed: 213, kbit: 32, size: 1000, load: 0.1, outage: "silence" },
+  // A flow control response and an echo reach the origin together, so no heartbeat separates their effects.
+  {
+    ...FROM_A_SITE,
+    seed: 1146,
+    retention: "workqueue",
+    kbit: 1000,
+    roundTrip: 600,
+    size: 400_000,
+    load: 0.3,
+    traffic: "both",
+    visits: 1,
+    compression: "off",
+    upgraded: "target",
+  },
 ];

@@ -384,8 +384,26 @@ test("a stalled consumer is answered again, and then reported", () => {
     origin.h.advance(1000);
   }
   origin.echo();
+  origin.heartbeat("Nats-Consumer-Stalled: $JS.FC.O.C.x");
   equal(origin.confirmations.length, 2);
   equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_228);
+});
+
+test("an echo that only overtakes the heartbeat after a flow control response is no stall", () => {
+  for (const isAlive of [true, false]) {
+    const origin = new Origin();
+    origin.accept();
+    for (let count = 0; count < 3; count++) origin.heartbeat("Nats-Consumer-Stalled: $JS.FC.O.C.x");
+    origin.h.advance(1300);
+    origin.echo();
+    if (isAlive) origin.heartbeat("Nats-Last-Consumer: 0");
+    else {
+      origin.h.advance(10_000);
+      origin.echo();
+    }
+    equal(origin.creations.length, isAlive ? 1 : 2);
+    equal(origin.h.api("STREAM.INFO.T").sources[0].error, undefined);
+  }
 });
 
 test("heartbeats that left before the flow control response arrived are no stall", () => {
