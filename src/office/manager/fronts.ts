@@ -48,22 +48,31 @@ export async function isBehindFronts(api: JetStreamApi): Promise<boolean> {
 export const withoutConsumerLimit = ({ max_consumers }: StreamConfig): Partial<StreamConfig> =>
   max_consumers === MAX_CONSUMERS ? { max_consumers: -1 } : {};
 
+/** Null if the stream keeps its limit, or has none. */
+export async function limitRemoval(
+  api: JetStreamApi,
+  config: StreamConfig,
+): Promise<Partial<StreamConfig> | null> {
+  const change = withoutConsumerLimit(config);
+  return "max_consumers" in change && (await isBehindFronts(api)) ? change : null;
+}
+
+export const frontNames = ({ metadata }: StreamConfig): string[] =>
+  metadata?.[FRONTS_KEY]?.split(" ") ?? [];
+
 /** Tells the lists of all logins which fronts to expect. */
 export async function recordFronts(api: JetStreamApi, names: readonly string[]): Promise<void> {
   const { config } = await api.existingStream(COMMANDS_STREAM);
   const wanted = {
     ...config,
-    ...((await isBehindFronts(api)) && withoutConsumerLimit(config)),
+    ...(await limitRemoval(api, config)),
     metadata: { ...config.metadata, [FRONTS_KEY]: names.join(" ") },
   };
   if (JSON.stringify(wanted) !== JSON.stringify(config)) await api.updateStream(wanted);
 }
 
-export async function frontProblems(
-  api: JetStreamApi,
-  { metadata }: StreamConfig,
-): Promise<Problem[]> {
-  const names = metadata?.[FRONTS_KEY]?.split(" ") ?? [];
+export async function frontProblems(api: JetStreamApi, config: StreamConfig): Promise<Problem[]> {
+  const names = frontNames(config);
   if (names.length === 0) return [];
   const missing = new Set(names);
   let mayAsk = false;

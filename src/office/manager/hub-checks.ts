@@ -13,21 +13,32 @@ export const SUPER_CLUSTER = problemOf(
 const ANSWER_TIME = 750;
 
 interface Connz {
-  readonly server?: { readonly name?: string; readonly cluster?: string; readonly domain?: string };
+  readonly server?: {
+    readonly name?: string;
+    readonly cluster?: string;
+    readonly tags?: readonly string[];
+  };
   readonly data?: { readonly connections?: readonly { kind?: string; name?: string }[] };
 }
 
-/** Every server reports an account's connections to its users. Null if the login may not ask. */
-export async function isSuperCluster({ nc }: JetStreamApi): Promise<boolean | null> {
+interface Shape {
+  /** Null if the login may not ask. */
+  readonly isSuper: boolean | null;
+  /** The `server_tags` of all servers that have answered. */
+  readonly tags: readonly string[];
+}
+
+/** Every server reports an account's connections to its users. */
+export async function readShape({ nc }: JetStreamApi): Promise<Shape> {
   const own = nc.info?.cluster;
-  if (!own) return false;
+  if (!own) return { isSuper: false, tags: [] };
   const answers: Connz[] = [];
   try {
     const maxWait = ANSWER_TIME + (await nc.rtt());
     for await (const msg of await nc.requestMany("$SYS.REQ.ACCOUNT.PING.CONNZ", "", { maxWait }))
       answers.push({ ...msg.json<Connz>() });
   } catch {
-    return null;
+    return { isSuper: null, tags: [] };
   }
   // Servers beyond a leaf link answer too, and are no part of the hub.
   const links = answers.flatMap(({ data }) => data?.connections ?? []);
@@ -37,9 +48,11 @@ export async function isSuperCluster({ nc }: JetStreamApi): Promise<boolean | nu
     own,
     ...servers.filter(({ name }) => leaves.has(name)).map(({ cluster }) => cluster),
   ]);
-  return servers.length === 0
-    ? null
-    : servers.some(({ cluster }) => cluster && !known.has(cluster));
+  const isSuper = servers.some(({ cluster }) => cluster && !known.has(cluster));
+  return {
+    isSuper: servers.length === 0 ? null : isSuper,
+    tags: servers.flatMap(({ tags }) => tags ?? []),
+  };
 }
 
 export interface AccountInfo {

@@ -25,15 +25,15 @@ import {
 } from "../../fleet/contract/settings.ts";
 import { CODES, hasCode, type JetStreamApi, type StreamConfig, type StreamInfo } from "./api.ts";
 import { badArgument, cannot } from "./errors.ts";
-import { isBehindFronts, withoutConsumerLimit } from "./fronts.ts";
+import { BEHIND_FRONTS_TAG, isBehindFronts, withoutConsumerLimit } from "./fronts.ts";
 import {
   type AccountInfo,
   consumerLimitProblems,
   hasMessageTtl,
   hubWarnings,
-  isSuperCluster,
   loadsAnyConsumerLimit,
   readAccount,
+  readShape,
   SUPER_CLUSTER_KEY,
 } from "./hub-checks.ts";
 import { SUBJECTS_KEY } from "./subjects.ts";
@@ -87,7 +87,8 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
   checkFlags(flags);
   const before = await api.stream(COMMANDS_STREAM).catch(cannot(`read ${COMMANDS_STREAM}`));
   const window = before?.config.duplicate_window ?? 0;
-  const [isSuper, hasFronts] = await Promise.all([isSuperCluster(api), isBehindFronts(api)]);
+  const { isSuper, tags } = await readShape(api);
+  const hasFronts = tags.includes(BEHIND_FRONTS_TAG) && (await isBehindFronts(api));
   const templates = subjects ?? (before === null ? DEFAULT_COMMAND_SUBJECTS : undefined);
   const metadata = {
     ...before?.config.metadata,

@@ -4,9 +4,17 @@ import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../../fleet/contract/names.ts";
 import { OFFLINE_REMEDY } from "../../fleet/contract/problems.ts";
 import { consumerSettings, MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
-import { absentIf, CODES, hasCode, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
+import {
+  absentIf,
+  CODES,
+  hasCode,
+  inParallel,
+  type JetStreamApi,
+  type StreamConfig,
+  type StreamInfo,
+} from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
-import { isBehindFronts, withoutConsumerLimit } from "./fronts.ts";
+import { frontNames, isBehindFronts, limitRemoval } from "./fronts.ts";
 import { loadsAnyConsumerLimit, readAccount } from "./hub-checks.ts";
 import { cancelAllOf } from "./requests/cancel.ts";
 import { lastTaken } from "./resume.ts";
@@ -128,12 +136,20 @@ function createConsumer(
 
 /** A stream that an older nats-server has created gets the default limit with the hub's upgrade. */
 async function allowManyConsumers(api: JetStreamApi, { config }: StreamInfo): Promise<void> {
-  if (await isBehindFronts(api)) {
-    const change = withoutConsumerLimit(config);
-    if ("max_consumers" in change)
-      await api.updateStream({ ...config, ...change }).catch(() => null);
-  } else if ((config.max_consumers ?? 0) <= 0 && loadsAnyConsumerLimit(api, await readAccount(api)))
-    await api.updateStream({ ...config, max_consumers: MAX_CONSUMERS }).catch(() => null);
+  const change = await limitChange(api, config);
+  if (change !== null) await api.updateStream({ ...config, ...change }).catch(() => null);
+}
+
+/** A restricted login may not ask for fronts, so this asks only before a change. */
+async function limitChange(
+  api: JetStreamApi,
+  config: StreamConfig,
+): Promise<Partial<StreamConfig> | null> {
+  if ((config.max_consumers ?? 0) > 0)
+    return frontNames(config).length > 0 ? limitRemoval(api, config) : null;
+  const needsLimit =
+    loadsAnyConsumerLimit(api, await readAccount(api)) && !(await isBehindFronts(api));
+  return needsLimit ? { max_consumers: MAX_CONSUMERS } : null;
 }
 
 /** Gives existing consumers the settings of new ones, as after a change of the stream's subjects. */

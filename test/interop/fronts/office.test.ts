@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect, credsAuthenticator } from "@nats-io/transport-node";
 import { MAX_CONSUMERS } from "../../../src/fleet/contract/settings.ts";
+import { ACCOUNT_PING } from "../../../src/office/manager/fronts.ts";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import { reload } from "../generated/site.ts";
 import { natsServer, skipWithout } from "../servers.ts";
@@ -188,6 +189,18 @@ test("a cluster that gains fronts keeps its logins, and loses its limit", { skip
   ok(member);
   await fleet.run("frond fleet issue acme --reader board");
   await logIn(member, "pump-1/config/device.creds");
+  await t.test("before that, init and a large add do not ask for fronts", async (sub) => {
+    const nc = await fleet.site.connect();
+    sub.after(() => nc.close());
+    const requests = sub.mock.method(nc, "requestMany");
+    const manager = new FleetManager(nc, { timeout: 60_000 });
+    await manager.init();
+    const names = Array.from({ length: 1000 }, (_, i) => `spare-${i}`);
+    sub.mock.method(manager.api, "consumerNames", async () => names);
+    await manager.add([]);
+    const subjects = requests.mock.calls.map((call) => call.arguments[0]);
+    deepEqual([subjects.length > 0, subjects.includes(ACCOUNT_PING)], [true, false]);
+  });
   const steps = await fleet.run(`frond fleet create acme --front ${FRONTS.join(" ")}`);
   deepEqual(steps.match(/[\d.]+(?=\.tar)|fleet push|--fronts-only/g), [
     ...FRONTS,
