@@ -17,6 +17,7 @@ const MAX_ANSWER_TIME = 3000;
 
 interface Server {
   readonly name?: string;
+  readonly cluster?: string;
   readonly tags?: readonly string[];
   readonly metadata?: Readonly<Record<string, string>>;
 }
@@ -33,12 +34,20 @@ async function* servers({ nc, timeout }: JetStreamApi): AsyncGenerator<Server> {
   }
 }
 
-/** The first member to answer stands for all, so that no cluster waits for a silent one. */
+/**
+ * Every member that answers must have the tag, because one with its former archive would allow only
+ * 1,000 consumers. The members advertise their addresses, which tells how many answers to wait for.
+ */
 export async function isBehindFronts(api: JetStreamApi): Promise<boolean> {
-  if (!api.nc.info?.cluster) return false;
-  for await (const { tags, metadata } of servers(api))
-    if (metadata?.[FRONT] === undefined) return tags?.includes(BEHIND_FRONTS_TAG) === true;
-  return false;
+  const { cluster: own, connect_urls: members = [] } = api.nc.info ?? {};
+  if (!own) return false;
+  let tagged = 0;
+  for await (const { cluster, tags, metadata } of servers(api)) {
+    if (cluster !== own || metadata?.[FRONT] !== undefined) continue;
+    if (tags?.includes(BEHIND_FRONTS_TAG) !== true) return false;
+    if (++tagged >= members.length) break;
+  }
+  return tagged > 0;
 }
 
 /**

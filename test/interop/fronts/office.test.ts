@@ -13,13 +13,16 @@ import { eventually, FrontedFleet, FRONTS, type Machine } from "./site.ts";
 
 const skip = skipWithout(natsServer);
 
-/** Logs in as a client, and resolves with the addresses that the server offers. */
-async function logIn({ site, host }: Machine, creds: string): Promise<string[]> {
-  const nc = await connect({
+const connectTo = ({ site, host }: Machine, creds: string) =>
+  connect({
     servers: `${host}:${site.ports.port}`,
     authenticator: credsAuthenticator(readFileSync(join(site.dir, creds))),
     tls: { caFile: join(site.dir, "acme/ca.pem"), checkServerIdentity: () => undefined } as object,
   });
+
+/** Logs in as a client, and resolves with the addresses that the server offers. */
+async function logIn(machine: Machine, creds: string): Promise<string[]> {
+  const nc = await connectTo(machine, creds);
   const urls = nc.info?.connect_urls ?? [];
   await nc.close();
   return urls.map((url) => url.replace(/:\d+$/, "")).toSorted();
@@ -214,8 +217,11 @@ test("a cluster that gains fronts keeps its logins, and loses its limit", { skip
   }
   // Members that have not got their archives would allow only 1,000 consumers without the limit.
   await fleet.run("frond fleet issue acme pump-1; frond fleet issue acme --reader board");
-  equal((await commandsOf(fleet)).max_consumers, MAX_CONSUMERS);
   for (const one of members) {
+    // The member that the office is connected to answers first.
+    const nc = await connectTo(member, "acme/office.creds");
+    await new FleetManager(nc, { timeout: 60_000 }).init().finally(() => nc.close());
+    equal((await commandsOf(fleet)).max_consumers, MAX_CONSUMERS);
     one.install();
     await reload(one.running);
   }
