@@ -6,7 +6,7 @@ import { refuse, SetupError, type Warn } from "./errors.ts";
 import { ensureConfigKey } from "./signing.ts";
 import { renewCertificates } from "./certificates.ts";
 import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts";
-import { type ListDevices, strandedDevices } from "./fronts.ts";
+import { type ListDevices, otherAccountRisks, strandedDevices } from "./fronts.ts";
 import { archiveOf, checkArchives, hubArchives, packHubs } from "./hub-archives.ts";
 import type { Examine } from "./hub-checks.ts";
 import { writeDevicePorts, writeHubConf } from "./hub-settings.ts";
@@ -169,6 +169,7 @@ async function checkFronts(
     ...(taken === undefined
       ? []
       : [`a device or reader has the name ${taken}, which a front needs`]),
+    ...otherAccountRisks(folder.record, next, account),
     ...(await strandedDevices(folder, next, office.listDevices)),
   ];
   refuse("nothing was changed", reasons, flags.force === true, office.warn);

@@ -10,6 +10,7 @@ import { someOf } from "../manager/words.ts";
 import type { Warn } from "./errors.ts";
 import type { FleetFolder } from "./folder.ts";
 import { History } from "./groups/history.ts";
+import type { FleetAccount } from "./office.ts";
 import { deviceUrls, type Hub, hubName, linkMachinesOf, machinesOf, type Plan } from "./plan.ts";
 import { MAX_OPEN_BATCHES } from "./templates.ts";
 
@@ -62,6 +63,18 @@ export async function strandedDevices(
       ([fact, own]) => `  ${someOf(own.map(({ name }) => name))}: ${fact}`,
     ),
     `Keep those machines until "frond fleet push" has given these devices a front that stays. "frond fleet forget" removes a device that will not return`,
+  ];
+}
+
+/** The folder of a further account has its own copy of the plan, and this folder cannot list its devices. */
+export function otherAccountRisks(before: Plan, next: Plan, account: FleetAccount): string[] {
+  if (before.fronts !== undefined && closedHosts(before, next).length === 0) return [];
+  const others = account.otherDeviceAccounts();
+  if (others.length === 0) return [];
+  return [
+    printable(
+      `the cluster also serves the devices of ${someOf(others)}, and fronts support one account. Those devices could lose their addresses, and a front would admit one that its own folder has revoked`,
+    ),
   ];
 }
 

@@ -35,6 +35,8 @@ export interface FleetAccount {
   /** The operator and its accounts, as a server's configuration. */
   configText(): string;
   hasUser(name: string): boolean;
+  /** The names of the operator's other accounts that have a role for devices. */
+  otherDeviceAccounts(): string[];
   /** The login of a user with all rights, which is created if it is missing. */
   ensureUser(name: string): Promise<string>;
   /** The same for a user with these permissions. Throws if the user exists, and has neither them nor the `earlier` ones. */

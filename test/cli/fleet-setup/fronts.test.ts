@@ -12,6 +12,8 @@ import {
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { addAccount } from "../../../src/cli/frond/commands/auth/account.ts";
+import { placeOfFleet } from "../../../src/cli/frond/commands/fleet/setup/key-store.ts";
 import { checkNatsVersion } from "../../../src/cli/frond/commands/fleet/setup/unit.ts";
 import type { StreamDevice } from "../../../src/fleet/contract/rows.ts";
 import { isFront, readArchive } from "../../../src/office/setup/archive.ts";
@@ -197,6 +199,20 @@ test("a cluster without devices needs no last step", async () => {
   const office = await Office.with("");
   await office.change("xy");
   equal((await office.options("a")).leafnodes.port, 0);
+});
+
+test("the devices of a further account keep their addresses", async () => {
+  const office = await Office.with("");
+  office.send("pump-1");
+  const { store, operator } = placeOfFleet(FleetFolder.open(office.dir));
+  addAccount(store, operator, "billing", {});
+  addAccount(store, operator, "acme-2", { fleet: true });
+  const reason = /the devices of acme-2, and/;
+  await office.refuses("xy", {}, reason);
+  await office.change("xy", { force: true });
+  await office.change("xyz");
+  equal(office.warnings, "");
+  await office.refuses("", { frontsOnly: true }, reason);
 });
 
 test("a front may go if every device knows one that stays", async () => {

@@ -71,6 +71,14 @@ export function accountOf(folder: FleetFolder): FleetAccount {
     folders: store.folders,
     configText: () => configText(store, operator),
     hasUser,
+    otherDeviceAccounts: () =>
+      store
+        .accounts(operator.name)
+        .filter(({ token }) => token.subject !== account.token.subject)
+        .filter(({ token }) =>
+          signingKeys(token).some((key) => membersOf(key)["role"] === DEVICE_ROLE),
+        )
+        .map(({ name }) => name),
     async ensureUser(name) {
       if (!hasUser(name))
         await store.saveNewUsers(operator.name, account.name, [userIssuer(place, {}).create(name)]);
