@@ -135,3 +135,19 @@ test("a paused device whose line breaks links again, and its next message arrive
   await run(SECOND / 2);
   equal(fleet.live.count, 1);
 });
+
+test("paused links that have closed take no turns from the others", async (t) => {
+  const fleet = await backlogSite(t, 13);
+  for (let i = 0; i < 12; i++) fleet.send(i, 1500);
+  await run(SECOND / 4);
+  fleet.send(12, 200);
+  await run(SECOND / 4);
+  equal(fleet.paused(), 13);
+  const front = fleet.site.server("x");
+  for (const link of front.engine.links.values())
+    if (link.leaf !== null && link.leaf.remoteName !== "pump-12")
+      front.closeLink(link, "Authentication Failure");
+  await run(SECOND / 4);
+  equal(fleet.paused(), 1);
+  ok(await runUntil(() => fleet.from(12).length === 200, SECOND));
+});

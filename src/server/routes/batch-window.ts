@@ -16,6 +16,7 @@
 import {
   type Engine,
   hashBytes,
+  isOpen,
   latin1Bytes,
   type Link,
   type Message,
@@ -161,6 +162,9 @@ export class BatchWindow {
 
   #check(): void {
     const { now } = this.#engine;
+    // The core has already ended their pauses. Their turns would delay the others, and new logins.
+    for (const link of this.#paused)
+      if (!isOpen(link) || link.shutdown.isDisconnected) this.#paused.delete(link);
     if (now - this.#limitAt >= SILENCE) {
       this.#limit = this.#sent + MIN_WINDOW;
       this.#limitAt = now;
