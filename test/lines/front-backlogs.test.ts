@@ -151,3 +151,11 @@ test("paused links that have closed take no turns from the others", async (t) =>
   equal(fleet.paused(), 1);
   ok(await runUntil(() => fleet.from(12).length === 200, SECOND));
 });
+
+test("a link that waits 20 s for its turn is neither suspect nor stale", async (t) => {
+  const fleet = await backlogSite(t, 80);
+  for (const i of fleet.devices.keys()) fleet.send(i, 600);
+  ok(await runUntil(() => fleet.arrived.messages.length === 48_000, 2 * MINUTE));
+  deepEqual(fleet.site.logged(/suspect|stalled|Slow|Stale|Leafnode connection closed/), []);
+  for (const i of fleet.devices.keys()) deepEqual(fleet.from(i), upTo(600));
+});

@@ -1,27 +1,10 @@
 /** Readings and requests through the loss of a front, of its routes, or of a member. */
 import { equal, match, notEqual, ok } from "node:assert/strict";
-import { test, type TestContext } from "node:test";
-import { FaultProxy } from "../../../src/testing/servers/fault-proxy.ts";
+import { test } from "node:test";
 import { natsServer, skipWithout } from "../servers.ts";
-import { eventually, FrontedFleet, type Machine, MEMBERS } from "./site.ts";
+import { eventually, FrontedFleet, proxyRoutes } from "./site.ts";
 
 const options = { skip: skipWithout(natsServer) };
-
-/** Restarts the front with a proxy in each of its routes, whichever end dials. */
-async function proxyRoutes(t: TestContext, front: Machine): Promise<FaultProxy[]> {
-  const { site, folder } = front;
-  const port = site.ports.clusterPort;
-  const proxies: FaultProxy[] = [];
-  await front.stop();
-  for (const host of [...MEMBERS, front.host]) {
-    const proxy = await FaultProxy.start({ host, port, passGossip: true });
-    t.after(() => proxy.close());
-    site.edit(`${folder}/server.conf`, `${host}:${port}"`, `127.0.0.1:${proxy.port}"`);
-    proxies.push(proxy);
-  }
-  await front.start();
-  return proxies;
-}
 
 test("each reading is stored once, and requests finish", options, async (t) => {
   const fleet = await FrontedFleet.start(t);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { FaultProxy } from "../../../src/testing/servers/fault-proxy.ts";
 import { Site } from "../generated/site.ts";
 import { frondServer, natsServer, type Program, type Running, until } from "../servers.ts";
 
@@ -82,6 +83,26 @@ export class Machine {
     const { leafs } = await this.monitor("leafz");
     return (leafs ?? []).map(({ name }: { name: string }) => name).toSorted();
   }
+}
+
+/** Restarts the front with a proxy in each of its routes, whichever end dials. */
+export async function proxyRoutes(
+  t: TestContext,
+  front: Machine,
+  line = {},
+): Promise<FaultProxy[]> {
+  const { site, folder } = front;
+  const port = site.ports.clusterPort;
+  const proxies: FaultProxy[] = [];
+  await front.stop();
+  for (const host of [...MEMBERS, front.host]) {
+    const proxy = await FaultProxy.start({ host, port, passGossip: true, ...line });
+    t.after(() => proxy.close());
+    site.edit(`${folder}/server.conf`, `${host}:${port}"`, `127.0.0.1:${proxy.port}"`);
+    proxies.push(proxy);
+  }
+  await front.start();
+  return proxies;
 }
 
 /** A real device. Its program numbers its readings from 1, and answers on `valve`. */
