@@ -96,14 +96,17 @@ test(
   },
 );
 
-/** Keeps the link's socket full of messages that its login may publish, and that nobody receives. */
-function flood({ socket }: RawLink, name: string): void {
-  const messages = `LMSG $JS.ACK._.none.FLEET_COMMANDS.${name}.1 0\r\n\r\n`.repeat(2000);
-  const write = (): void => void socket.write(messages, (error) => error || setImmediate(write));
-  write();
+/** Keeps the front supplied with messages that the login may publish, and that nobody receives. */
+async function flood(link: RawLink, name: string): Promise<void> {
+  const messages = `LMSG $JS.ACK._.none.FLEET_COMMANDS.${name}.1 0\r\n\r\n`.repeat(1000);
+  for (let sent = link.send(messages); !link.isClosed;) {
+    const next = link.send(messages);
+    await sent;
+    sent = next;
+  }
 }
 
-/** Counts the probe's PONGs until an acknowledgement arrives that waited in the route behind 5,000 other answers. */
+/** Counts the probe's PONGs until an acknowledgement arrives that waited in the route behind 1,500 other answers, which fit one read. */
 async function pongsPerAcknowledgement(fleet: FrontedFleet, t: TestContext, front: Machine) {
   const office = await fleet.site.connect(
     await fleet.leaderOf("READINGS").then(({ host }) => host),
@@ -125,7 +128,7 @@ async function pongsPerAcknowledgement(fleet: FrontedFleet, t: TestContext, fron
     probe.received = others.received = "";
     // While the front is stopped, the member's speed does not matter.
     front.running.child.kill("SIGSTOP");
-    for (let n = 0; n < 5000; n++) office.publish("_INBOX.others.answer");
+    for (let n = 0; n < 1500; n++) office.publish("_INBOX.others.answer");
     office.publish("telemetry.probe.level", "1", { reply: "_INBOX.probe.stored" });
     await until("the stream's acknowledgement", () => copies.getReceived() > before);
     front.running.child.kill("SIGCONT");
@@ -136,15 +139,16 @@ async function pongsPerAcknowledgement(fleet: FrontedFleet, t: TestContext, fron
   };
 }
 
+// `core/runtime/route-share` tests the longer slice of a route, which this small backlog does not need.
 test("on a saturated front, an acknowledgement takes a few PONGs", options, async (t) => {
   const fleet = await FrontedFleet.start(t, { devices: [], fronts: FRONTS.slice(0, 1) });
   const [front] = fleet.fronts;
   ok(front);
-  const names = namesOf("flood", 30);
+  const names = namesOf("flood", 200);
   await fleet.run(`frond fleet issue acme probe others ${names.join(" ")}`);
   const measure = await pongsPerAcknowledgement(fleet, t, front);
   const links = await Promise.all(names.map((name) => RawLink.open(t, front, name)));
-  for (const [i, link] of links.entries()) flood(link, names[i] ?? "");
+  for (const [i, link] of links.entries()) void flood(link, names[i] ?? "");
   const counts: number[] = [];
   for (let round = 0; round < 9; round++) counts.push(await measure());
   equal(links.filter(({ isClosed }) => isClosed).length, 0);
