@@ -105,6 +105,11 @@ export class Follower {
   /** The session must have heard something since this time when the timer fires. */
   #checkedAt: Millis = 0;
   #subscribesEarly = false;
+  /**
+   * An origin before 2.12 accepts every level. While its consumer lives, it answers a request for the
+   * same name with that consumer, which never sends the lost messages again. Level 0 has a new name.
+   */
+  #needsNewName = false;
   #isSaveDue = false;
   /** What has happened since anything last arrived on a deliver subject. See `#noteSilence`. */
   #silence: "none" | "lateAnswer" | "excused" | "logged" = "none";
@@ -139,7 +144,11 @@ export class Follower {
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
     // What was on its way is lost, and the consumer would only send what follows the gap.
-    if (this.#link !== null && this.#target.bus.isClosed(this.#link)) this.#enter("retrying");
+    if (this.#link !== null && this.#target.bus.isClosed(this.#link)) {
+      // The origin may have been upgraded meanwhile.
+      this.#needsNewName = false;
+      this.#enter("retrying");
+    }
     this.#linkUpAt = this.#target.host.now();
     if (this.state === "retrying") {
       this.#failures = 0;
@@ -198,6 +207,7 @@ export class Follower {
   #request(attempt = 0): void {
     const { bus, store } = this.#target;
     effort.steps += FOLLOWER_EFFORT;
+    this.#needsNewName = false;
     if (!this.#target.isReady()) {
       this.#enter("retrying");
       return this.#timer.set(NOT_READY_PAUSE + this.#startDelay);
@@ -348,6 +358,8 @@ export class Follower {
     if (early !== null) this.#session = null;
     this.#enter("active");
     this.#link = this.#target.bus.leafSender();
+    this.#needsNewName =
+      !consumer.isSourcing && !consumer.needsConfirmation && consumer.name === position.consumer;
     this.#session = early ?? this.#open(consumer.deliverSubject);
     this.apiError = null;
     this.#failures = 0;
@@ -420,7 +432,7 @@ export class Follower {
       this.#checkedAt = heardAt;
       this.#timer.set(heardAt + this.#maxSilence - this.#target.host.now());
     } else if (this.state === "active" || this.state === "requesting") this.#overdue();
-    else this.#request();
+    else this.#request(this.#needsNewName ? API_LEVELS[this.origin.kind].length - 1 : 0);
   }
 
   /**

@@ -18,7 +18,7 @@ import type { Origin } from "./origin.ts";
 import type { Position } from "./position.ts";
 import type { SourcingTarget } from "./target.ts";
 
-const { int, readStruct, string, struct, uint64 } = json;
+const { bool, int, readStruct, string, struct, uint64 } = json;
 
 const IDENTITY_HEADER = "Nats-Stream-Identity";
 const SECOND = 1e9;
@@ -48,6 +48,8 @@ export interface RemoteConsumer {
   readonly deliverSubject: Latin1;
   /** The origin keeps a message until a flow control response confirms it. */
   readonly needsConfirmation: boolean;
+  /** The origin knows the setting `sourcing`, so a further request starts this consumer again or makes another. */
+  readonly isSourcing: boolean;
   /** It delivers the messages after this sequence; 0 if it has delivered some already. */
   readonly startsAfter: number;
   readonly pending: number;
@@ -156,7 +158,12 @@ function startOf({ config }: Origin, { seq, since }: Position) {
 const RESPONSE = struct("consumer response", {
   error: struct("error", { code: int, err_code: int, description: string }),
   name: string,
-  config: struct("config", { deliver_subject: string, ack_policy: string, idle_heartbeat: int }),
+  config: struct("config", {
+    deliver_subject: string,
+    ack_policy: string,
+    idle_heartbeat: int,
+    sourcing: bool,
+  }),
   delivered: struct("delivered", { consumer_seq: uint64, stream_seq: uint64 }),
   num_pending: uint64,
 });
@@ -188,6 +195,7 @@ export function readResponse(message: Inbound): RemoteConsumer | ApiError {
     name,
     deliverSubject,
     needsConfirmation: config?.ack_policy === "flow_control",
+    isSourcing: config?.sourcing === true,
     startsAfter: consumer_seq === 0 ? stream_seq : 0,
     pending: num_pending,
     heartbeat: Math.min(config?.idle_heartbeat ?? 0, 60 * SECOND) / 1e6,

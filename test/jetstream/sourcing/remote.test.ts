@@ -324,6 +324,24 @@ test("a lost message is noticed from the next one, or from a heartbeat", () => {
   deepEqual([origin.last.json.config.opt_start_seq, origin.bodies], [3, ["1", "2"]]);
 });
 
+for (const kind of ["sources", "mirror"]) {
+  test(`after a gap, only an origin that would reuse its consumer is asked for a new name: ${kind}`, () => {
+    for (const sourcing of [undefined, true]) {
+      const origin = new Origin({}, kind);
+      const { name, deliver_subject } = origin.last.json.config;
+      origin.respond({ name, config: { deliver_subject, sourcing } });
+      origin.h.advance(20_000);
+      origin.h.send(deliver_subject, "", "NATS/1.0 100 Idle\r\nNats-Last-Consumer: 5\r\n\r\n", "");
+      origin.h.advance(1000);
+      equal(origin.creations.length, 2);
+      equal(origin.last.json.config.name === name, sourcing === true);
+      origin.accept();
+      origin.deliver(1, 1);
+      deepEqual(origin.bodies, ["1"]);
+    }
+  });
+}
+
 test("redeliveries, other consumers and malformed acknowledgement subjects are ignored", () => {
   const origin = new Origin({}, "mirror");
   origin.accept();
