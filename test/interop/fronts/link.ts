@@ -9,7 +9,7 @@ import { DEVICE_CREDS, readArchive } from "../../../src/office/setup/archive.ts"
 import type { Site } from "../generated/site.ts";
 import type { Machine } from "./site.ts";
 
-export async function credsOf(site: Site, user: string): Promise<Uint8Array> {
+async function credsOf(site: Site, user: string): Promise<Uint8Array> {
   const { files } = await readArchive(join(site.dir, `acme/devices/${user}.tar`));
   return Buffer.from(files[DEVICE_CREDS] ?? "");
 }
