@@ -190,12 +190,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
         this.gateways.observer.gatewayUp?.(link);
         this.#settle(link);
       },
-      routeUp: (link, isFirst) => {
-        this.routes.observer.routeUp?.(link, isFirst);
-        this.roster.routeUp();
-        this.front.routeUp();
-        this.#settle(link);
-      },
+      routeUp: (link, isFirst) => this.#routeUp(link, isFirst),
       routeDown: (link, isLast) => {
         this.routes.observer.routeDown?.(link, isLast);
         if (isLast) this.system.peers.lost(link.route?.remoteId ?? "");
@@ -496,6 +491,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const confinedSubjects = frondSettings(this.options).confine;
     const confinement = { confinesLogins: confinedSubjects.length > 0, confinedSubjects };
     return this.gateways.amend(this.routes.amend({ ...options, xkey, ...confinement }));
+  }
+
+  #routeUp(link: Link, isFirst: boolean): void {
+    this.routes.observer.routeUp?.(link, isFirst);
+    this.roster.routeUp();
+    this.front.routeUp();
+    this.#settle(link);
   }
 
   /** A registered route or gateway no longer counts towards `max_unauthenticated`. */
