@@ -47,6 +47,8 @@ const OLD = Object.keys(RELEASED).findLast((release) => release !== VERSION) ?? 
 const UPDATED = `frond was updated from ${OLD} to ${VERSION}`;
 const DEVICES = Object.entries({ "pump-1": device, "pump-2": sleeper });
 const RECIPE = /^## Update Frond\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0] ?? "";
+const ROLLBACK =
+  /^### Withdraw a version\n[^]*?^```sh\n([^]*?)\n```/m.exec(textOf("docs/updates.md"))?.[1] ?? "";
 const PATIENCE = 900_000;
 const CUT_AT = 10_000_000;
 const PATCH_LIMIT = 4_000_000;
@@ -168,6 +170,40 @@ async function sense(name: string): Promise<void> {
   }
 }
 
+/** Waits until each device has acknowledged a further reading. */
+async function nextReadings(): Promise<void> {
+  const start = acknowledged.length;
+  for (const [name] of DEVICES)
+    await until(`a reading of ${name}`, () =>
+      acknowledged.slice(start).some((value) => value.startsWith(name)),
+    );
+}
+
+async function assertHubHasReadings(): Promise<void> {
+  for (const [name] of DEVICES) ok(acknowledged.some((value) => value.startsWith(name)));
+  let missing = [...acknowledged];
+  await until(
+    () => `the readings ${missing.join(" ")}`,
+    async () => {
+      const values = await office(
+        "frond --context acme fleet readings '*' --csv | grep -o 'pump-.-reading-[0-9]*'",
+      );
+      const stored = new Set(values.split("\n"));
+      missing = missing.filter((value) => !stored.has(value));
+      return missing.length === 0;
+    },
+  );
+}
+
+async function assertFleetRuns(version: string): Promise<void> {
+  const info = await on(
+    hub,
+    "head -n 1 </dev/tcp/127.0.0.1/4222; /proc/$(pgrep -ou frond)/exe --version",
+  );
+  match(info, new RegExp(`"tls_required":true.*frond-server: v${version}`, "s"));
+  for (const [name] of DEVICES) await isOnline(name, version);
+}
+
 /** The fleet as the manual of the old release sets it up, with that release's maintenance script. */
 async function startOldFleet(): Promise<void> {
   const file = (oldPackage =
@@ -256,12 +292,34 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
 
   test("the hub updates last, and keeps its configuration", async () => {
     await on(hub, step("--only-upgrade"));
-    const info = await on(
-      hub,
-      "head -n 1 </dev/tcp/127.0.0.1/4222; /proc/$(pgrep -ou frond)/exe --version",
-    );
-    match(info, new RegExp(`"tls_required":true.*frond-server: v${VERSION}`, "s"));
-    for (const [name] of DEVICES) await isOnline(name, VERSION);
+    await assertFleetRuns(VERSION);
+  });
+
+  test("the fleet returns to the previous release, and its devices keep their backlog", async () => {
+    await owner.run(`rm ${repository}/pool/frond_${VERSION}_*`);
+    await publish(oldPackage);
+    await on(hub, "systemctl stop frond");
+    await nextReadings();
+    // One device installs a copy of the package, as for a version that was never published.
+    await on(sleeper, ROLLBACK.replace("frond=VERSION", "./frond.deb"));
+    for (const machine of [device, hub]) await on(machine, ROLLBACK.replace("VERSION", OLD));
+    [installed, running] = [OLD, OLD];
+    await assertFleetRuns(OLD);
+    await nextReadings();
+    await assertHubHasReadings();
+    const { code, out } = await request();
+    equal(code, 0, out);
+    match(out, new RegExp(`^frond stays at ${OLD}: the repository has no newer version$`, "m"));
+  });
+
+  test("the fleet updates again after its rollback", async () => {
+    await publish();
+    await assertUpdates(VERSION);
+    const again = step("request pump-1").split("\n")[0]?.replace("pump-1", "pump-2") ?? "";
+    const { out } = await hub.run(asOffice(again.replace(/--id \S+/, "--id again")), PATIENCE);
+    ok(out.split("\n").includes(UPDATED), out);
+    await on(hub, step("--only-upgrade"));
+    await assertFleetRuns(VERSION);
   });
 
   test("the maintenance unit leaves the old executable, and finds no newer version", async () => {
@@ -395,19 +453,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
   test("the hub has every reading that a device has acknowledged", async (t) => {
     sensing.abort();
     await Promise.all(sensors);
-    for (const [name] of DEVICES) ok(acknowledged.some((value) => value.startsWith(name)));
-    let missing = acknowledged;
-    await until(
-      () => `the readings ${missing.join(" ")}`,
-      async () => {
-        const values = await office(
-          "frond --context acme fleet readings '*' --csv | grep -o 'pump-.-reading-[0-9]*'",
-        );
-        const stored = new Set(values.split("\n"));
-        missing = acknowledged.filter((value) => !stored.has(value));
-        return missing.length === 0;
-      },
-    );
+    await assertHubHasReadings();
     t.diagnostic(`${acknowledged.length} readings`);
   });
 });
