@@ -190,9 +190,15 @@ class Trial {
   }
 
   async checkAllDone(): Promise<void> {
-    for (const one of this.present.slice(1))
-      if (one.worker.pace === Infinity || one.worker.open.length > 0) leave(one);
-    await this.settle();
+    const faulty = (): Peer[] =>
+      this.present
+        .slice(1)
+        .filter(({ worker }) => worker.pace === Infinity || worker.open.length > 0);
+    // A member can skip a job that it takes over from one that has left.
+    do {
+      faulty().forEach(leave);
+      await this.settle();
+    } while (faulty().length > 0);
     this.checkRepeats();
     const { done } = this;
     // With repeats, a slow client may finish a job whose second copy is on its way.
