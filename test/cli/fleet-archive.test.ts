@@ -161,3 +161,12 @@ test("a reader's archive of version 2 installs a context, and keeps one of anoth
     /tls:\/\/localhost:4222[^]*_INBOX\.backend/,
   );
 });
+
+test("create without fronts ignores the variables of a connection", async (t) => {
+  const desk = new Desk(t);
+  const ca = join(desk.home, "acme/ca.pem");
+  const env = { NATS_CA: ca, NATS_CERT: "later.pem", NATS_KEY: "later.key", NATS_TIMEOUT: "30" };
+  const { code, err } = await desk.run(["fleet", "create", "acme", "--hub", "hub.invalid"], env);
+  equal(code, 0, err);
+  match(readFileSync(ca, "utf8"), /BEGIN CERTIFICATE/);
+});

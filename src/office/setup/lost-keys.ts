@@ -66,7 +66,7 @@ function warningText(names: readonly string[], valid: readonly Login[]): string 
   const [has, who] = names.length === 1 ? ["has", "The name"] : ["have", "Each name"];
   return (
     `${someOf(names)} ${has} reported a status with a key that the key store lacks, as after a restore from an older backup. ` +
-    `${who} now gets a second key. The first one stays valid until you give its public key to "frond fleet revoke". The hub ${known}`
+    `${who} now gets a second key. Unless you have revoked the first one, it stays valid until you give its public key to "frond fleet revoke". The hub ${known}`
   );
 }
 

@@ -133,6 +133,6 @@ certificate, and packs the current revocations.`,
     )
     .addHelpText("after", "\nExample:\n  frond fleet create acme --hub hub.example.com")
     .action(async (dir: string, flags: CreateFlags) =>
-      (await import("./create.ts")).create(readGlobals(create), dir, flags),
+      (await import("./create.ts")).create(() => readGlobals(create), dir, flags),
     );
 }

@@ -12,9 +12,14 @@ import { printFrontSteps } from "./front-steps.ts";
 import { installCommands, isOnThisMachine, printStep } from "./next-steps.ts";
 import { atHub, officeOf } from "./office.ts";
 
-export async function create(globals: Globals, dir: string, flags: CreateFlags): Promise<void> {
-  const listDevices: ListDevices = (folder) =>
-    atHub(globals, folder, async (fleet) => (await fleet.list()).devices);
+/** `globals` is read only for a connection, because `NATS_CA` may name the file that this command writes. */
+export async function create(
+  globals: () => Globals,
+  dir: string,
+  flags: CreateFlags,
+): Promise<void> {
+  const listDevices: ListDevices = async (folder) =>
+    atHub(globals(), folder, async (fleet) => (await fleet.list()).devices);
   const office = { ...officeOf(dir), examine: examineHubs, listDevices };
   const report = await createFleet(office, dir, flags);
   const { record } = report.folder;
