@@ -90,6 +90,11 @@ export class DeliveryReader {
     return Number.isSafeInteger(this.streamSeq + this.consumerSeq + view.time + view.nanos);
   }
 
+  /** When the origin stored the message that `read` has accepted, in milliseconds with a fraction. */
+  get storedAt(): number {
+    return this.#view.time + this.#view.nanos / 10 ** NANO_DIGITS;
+  }
+
   /** The message to store, after `read` has accepted `m`. The view is reused. */
   message(m: Inbound): MessageView {
     const view = this.#view;

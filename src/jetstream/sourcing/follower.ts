@@ -144,11 +144,9 @@ export class Follower {
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
     // What was on its way is lost, and the consumer would only send what follows the gap.
-    if (this.#link !== null && this.#target.bus.isClosed(this.#link)) {
-      // The origin may have been upgraded meanwhile.
-      this.#needsNewName = false;
+    // An origin before 2.12 would refuse a new start while that consumer lives, so it must show a gap first.
+    if (!this.#needsNewName && this.#link !== null && this.#target.bus.isClosed(this.#link))
       this.#enter("retrying");
-    }
     this.#linkUpAt = this.#target.host.now();
     if (this.state === "retrying") {
       this.#failures = 0;

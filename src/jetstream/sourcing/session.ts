@@ -51,6 +51,9 @@ export class SourcingSession {
   #consumerSeq = 0;
   /** The stream sequence of the last delivery that was counted. */
   #countedSeq = 0;
+  /** The span of times at which the origin stored the counted deliveries. */
+  #earliest = Infinity;
+  #latest = -Infinity;
   #stalledHeartbeats = 0;
   #unsentResponses = 0;
   #isClosed = false;
@@ -99,7 +102,7 @@ export class SourcingSession {
   #deliver(message: Inbound): void {
     const owner = this.#owner;
     const { delivery, position } = owner;
-    const { streamSeq, consumerSeq } = delivery;
+    const { streamSeq, consumerSeq, storedAt } = delivery;
     if (delivery.deliveries > 1) return;
     owner.heard(delivery.pending);
     const isNext = consumerSeq === this.#consumerSeq + 1;
@@ -118,13 +121,17 @@ export class SourcingSession {
       position.seq = streamSeq;
       if (owner.isMirror && delivery.pending < CAUGHT_UP) this.#target.mirrorCaughtUp();
     } else if (!isNext || streamSeq <= this.#countedSeq) {
-      // It has started again, maybe on a new stream, whose messages must not be confirmed.
-      if (owner.isNamed && consumerSeq <= this.#consumerSeq + 1) this.#gap();
+      // Overlapping imports deliver a message twice. One from another time means that the consumer
+      // has started again, maybe on a new stream, whose messages must not be confirmed.
+      const isCopy = storedAt >= this.#earliest && storedAt <= this.#latest;
+      if (owner.isNamed && !isCopy && consumerSeq <= this.#consumerSeq + 1) this.#gap();
       return;
     }
     // A durable consumer repeats what was stored but not confirmed. That is only counted.
     this.#consumerSeq = consumerSeq;
     this.#countedSeq = streamSeq;
+    this.#earliest = Math.min(this.#earliest, storedAt);
+    this.#latest = Math.max(this.#latest, storedAt);
     this.#stalledHeartbeats = 0;
   }
 

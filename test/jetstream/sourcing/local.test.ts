@@ -3,6 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { utf8Bytes } from "../../../src/core/index.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
+import type { Routed } from "../memory-bus.ts";
 import { Harness, type Loose, SECOND } from "../harness.ts";
 
 function withOrigin(config: Loose = {}): Harness {
@@ -288,6 +289,30 @@ test("a work queue that is created again with its named consumer loses nothing",
     h.advance(10_000);
     equal(bodies(h).join(""), "abcdefg", `after ${pause} ms`);
   }
+});
+
+test("a named consumer whose deliveries arrive twice is copied once, without a reset", () => {
+  for (const kind of ["sources", "mirror"])
+    for (const burst of [1, 3]) {
+      const h = withOrigin({ retention: "workqueue" });
+      const config = { durable_name: "C", deliver_subject: "out", ack_policy: "flow_control" };
+      h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config });
+      const copies: Routed[] = [];
+      h.bus().listen("out", (message) => void copies.push(message));
+      const origin = { name: "O", consumer: { name: "C", deliver_subject: "out" } };
+      target(h, { [kind]: kind === "mirror" ? origin : [origin] });
+      const resets = h.subscribe("$JS.API.CONSUMER.RESET.>");
+      for (const [index, body] of [..."abcdef"].entries()) {
+        put(h, body);
+        if ((index + 1) % burst > 0) continue;
+        const deliveries = copies.filter(({ reply }) => reply.startsWith("$JS.ACK."));
+        equal(deliveries.length, burst);
+        for (const copy of deliveries) h.bus().route(copy, "out");
+        h.advance(1000);
+        copies.length = 0;
+      }
+      deepEqual([bodies(h).join(""), resets.length], ["abcdef", 0]);
+    }
 });
 
 test("a mirror with a named consumer warns that its origin was created again", () => {

@@ -1,5 +1,5 @@
 /** A source against a scripted origin in another domain: requests, retries, order and flow control. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { accountHash, utf8Bytes } from "../../../src/core/index.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
@@ -60,11 +60,11 @@ class Origin {
     this.h.advance();
   }
 
-  accept(config: Loose = {}): void {
+  accept(config: Loose = {}, name = "C"): void {
     const request = this.creations.at(-1);
     ok(request !== undefined);
     this.#deliverSubject = request.json.config.deliver_subject;
-    const response = { name: "C", config: { deliver_subject: this.#deliverSubject, ...config } };
+    const response = { name, config: { deliver_subject: this.#deliverSubject, ...config } };
     this.h.send(request.reply, JSON.stringify(response), { "Nats-Stream-Identity": "identity" });
     this.h.advance();
   }
@@ -341,6 +341,25 @@ for (const kind of ["sources", "mirror"]) {
     }
   });
 }
+
+test("a new link keeps the consumer of an origin that would refuse to restart it", () => {
+  const origin = new Origin();
+  const bus = origin.h.bus();
+  const { name, deliver_subject } = origin.last.json.config;
+  bus.isLeafLinked = true;
+  origin.accept({}, name);
+  origin.deliver(1, 1, `O.${name}.1`);
+  bus.leafLink = {};
+  origin.linkUp();
+  origin.h.advance(1000);
+  ok(bus.hasInterest(deliver_subject));
+  origin.deliver(2, 2, `O.${name}.1`);
+  deepEqual([origin.bodies, origin.creations.length], [["1", "2"], 1]);
+  origin.deliver(4, 4, `O.${name}.1`);
+  origin.h.advance(1000);
+  equal(origin.creations.length, 2);
+  notEqual(origin.last.json.config.name, name);
+});
 
 test("redeliveries, other consumers and malformed acknowledgement subjects are ignored", () => {
   const origin = new Origin({}, "mirror");
