@@ -2,6 +2,7 @@
  * Plays one mirror or source on virtual time. The links come up, the origin gets its backlog, and the
  * target is created. Once everything is copied, one more message must follow, and a work queue must drain.
  */
+import { ok } from "node:assert/strict";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import type { Tally } from "../../lines/client.ts";
 import type { Line } from "../../lines/line.ts";
@@ -194,7 +195,11 @@ class Transfer {
     const inbox = `info.${++this.#asked}`;
     const answers = client.subscribe(inbox);
     client.publish(`$JS.API.STREAM.INFO.${stream}`, "", inbox);
-    await runUntil(() => answers.count > 0, SECOND);
+    // Backpressure can hold this client, which also publishes the other traffic.
+    ok(
+      await runUntil(() => answers.count > 0, HOUR),
+      `seed ${this.#scenario.seed}: no info of ${stream}`,
+    );
     return JSON.parse(answers.messages[0]?.body ?? "").state.messages;
   }
 }
