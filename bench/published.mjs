@@ -140,7 +140,7 @@ export const TOPICS = {
     figure("Through a spool to a subscriber, 120 B", "spool, leaf to hub, 120 B"),
   ],
   messages: [
-    figure("One server, one to one, 120 B", "1:1, 120 B"),
+    figure("One server, one to one on 2,000 subjects, 120 B", "1:1, 120 B"),
     figure("One server, one to one, 3.5 KB", "1:1, 3.5 KB"),
     figure("To the official JavaScript client, 120 B", "burst to a JavaScript client, 120 B"),
     figure("Across a route, 120 B", "across a route, 120 B"),
@@ -323,7 +323,7 @@ export const HUBS = [
 
 /** The README's table and the chart. A title names each option that is not a default, and each line is also in a table above. */
 export const HEADLINES = [
-  figure("Routing 120 B messages on one server", "1:1, 120 B"),
+  figure("Routing 120 B messages on 2,000 subjects", "1:1, 120 B"),
   figure("Sending 120 B messages over a TLS leaf link", "leaf to hub, s2_fast, 120 B"),
   figure("Publishing 120 B messages to a file stream", "JetStream publish, 120 B, file"),
   figure(
