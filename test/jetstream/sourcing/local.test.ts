@@ -302,7 +302,7 @@ test("a named consumer whose deliveries arrive twice is copied once, without a r
       const origin = { name: "O", consumer: { name: "C", deliver_subject: "out" } };
       target(h, { [kind]: kind === "mirror" ? origin : [origin] });
       const resets = h.subscribe("$JS.API.CONSUMER.RESET.>");
-      for (const [index, body] of [..."abcdef"].entries()) {
+      for (const [index, body] of ["a", "b", "c", "d", "e", "f"].entries()) {
         put(h, body);
         if ((index + 1) % burst > 0) continue;
         const deliveries = copies.filter(({ reply }) => reply.startsWith("$JS.ACK."));
