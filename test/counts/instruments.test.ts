@@ -97,5 +97,6 @@ test("a mirror must finish if its data fits into half of its time, unless the ma
 test("idle sites fail on one more request or byte, an API error, or a missing message", () => {
   const before = { requests: 3, errors: 0, bytes: 100, missing: 0 };
   deepEqual(idleFaultsOf(before, before), []);
+  deepEqual(idleFaultsOf({ ...before, bytes: 10_000 }, { ...before, bytes: 10_002 }), []);
   deepEqual(idleFaultsOf(before, { requests: 4, errors: 1, bytes: 101, missing: 1 }).length, 4);
 });

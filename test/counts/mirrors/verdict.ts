@@ -1,6 +1,8 @@
 /** Judges a generated mirror or source, and a hub of idle sites, by itself and against the older build. */
 
 const MAX_BYTES_RATIO = 2;
+/** Two runs of one build differ by up to 0.02 % in their idle bytes. One further packet for each site adds 1 %. */
+const MAX_IDLE_RATIO = { requests: 1, bytes: 1.001 };
 
 export interface Outcome {
   /** The messages that the target has stored within the case's time. */
@@ -43,7 +45,7 @@ export interface IdleCost {
 
 export function idleFaultsOf(before: IdleCost, after: IdleCost): string[] {
   const faults = (["requests", "bytes"] as const)
-    .filter((count) => after[count] > before[count])
+    .filter((count) => after[count] > MAX_IDLE_RATIO[count] * before[count])
     .map((count) => `${after[count]} ${count} instead of ${before[count]}`);
   if (after.errors > 0) faults.push(`${after.errors} API errors at the sites`);
   if (after.missing > 0) faults.push(`the next message of ${after.missing} sites never arrives`);
