@@ -144,7 +144,7 @@ export class Follower {
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
     // What was on its way is lost, and the consumer would only send what follows the gap.
-    // An origin before 2.12 would refuse a new start while that consumer lives, so it must show a gap first.
+    // But an origin before 2.12 refuses to restart a live consumer, so the follower keeps it until a gap.
     if (!this.#needsNewName && this.#link !== null && this.#target.bus.isClosed(this.#link))
       this.#enter("retrying");
     this.#linkUpAt = this.#target.host.now();

@@ -121,8 +121,8 @@ export class SourcingSession {
       position.seq = streamSeq;
       if (owner.isMirror && delivery.pending < CAUGHT_UP) this.#target.mirrorCaughtUp();
     } else if (!isNext || streamSeq <= this.#countedSeq) {
-      // Overlapping imports deliver a message twice. One from another time means that the consumer
-      // has started again, maybe on a new stream, whose messages must not be confirmed.
+      // The sequence is old. A second copy, as from two imports, has a counted message's time.
+      // Otherwise the consumer has restarted, maybe on a new stream that must not be confirmed.
       const isCopy = storedAt >= this.#earliest && storedAt <= this.#latest;
       if (owner.isNamed && !isCopy && consumerSeq <= this.#consumerSeq + 1) this.#gap();
       return;
