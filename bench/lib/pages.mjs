@@ -135,7 +135,9 @@ export const runText = (shown) =>
 export const releasesText = (shown) =>
   `The run measured Frond ${run.frond} and nats-server ${run.other}.${otherRunsText(shown)}`;
 export const conditionsText = [
-  `The rows without a release are from ${run.date}.`,
+  setUps.every((setUp) => isSame(setUp, run))
+    ? `The run is from ${run.date}.`
+    : `The rows without a release are from ${run.date}.`,
   run === record && record.steal
     ? `The machine is virtual, and its host withheld ${(100 * record.steal).toFixed(1)} % of the CPU time.`
     : "",
