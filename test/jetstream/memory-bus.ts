@@ -228,10 +228,6 @@ export class MemoryBus implements Bus {
     return this.newestLeaf;
   }
 
-  isClosed(link: object): boolean {
-    return link !== this.leafLink;
-  }
-
   #matches(subject: string): Subscription[] {
     return [...this.#subscriptions].filter((sub) => isSubset(subject as Latin1, sub.subject));
   }

@@ -86,8 +86,6 @@ export interface Bus {
   reportLimit(name: LimitName): void;
   /** Identifies the leaf link over which the message that is being handled came. Null for other senders. */
   leafSender(): object | null;
-  /** Whether a link that `leafSender` has returned is closed. */
-  isClosed(link: object): boolean;
   /** Notes that message, and returns the time since its leaf link's previous one; 0 for other senders. */
   noteLeafPublish(): Millis;
   /** Whether the sender of that message has a permission. A denial is logged. */

@@ -92,8 +92,6 @@ export class Follower {
   #probe: Closable | null = null;
   /** The subscription stays open, so the answer to any of the repeats counts. */
   #echo: { readonly reply: Closable; readonly request: ConsumerRequest } | null = null;
-  /** The leaf link over which the session's response came. */
-  #link: object | null = null;
   #linkUpAt: Millis = 0;
   /** The ID of the newest leaf link that the last request or echo could take. */
   #newestAsked = 0;
@@ -140,13 +138,12 @@ export class Follower {
     this.save();
   }
 
-  /** A leaf link has come up. It may replace a dead one without any change of interest. */
+  /**
+   * A leaf link has come up. It may replace a dead one without any change of interest. The session stays,
+   * because its consumer may already send on the new link, and an older work queue deletes what it sends.
+   */
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
-    // What was on its way is lost, and the consumer would only send what follows the gap.
-    // But an origin before 2.12 refuses to restart a live consumer, so the follower keeps it until a gap.
-    if (!this.#needsNewName && this.#link !== null && this.#target.bus.isClosed(this.#link))
-      this.#enter("retrying");
     this.#linkUpAt = this.#target.host.now();
     if (this.state === "retrying") {
       this.#failures = 0;
@@ -178,7 +175,7 @@ export class Follower {
     this.#session?.close();
     this.#probe?.close();
     this.#echo?.reply.close();
-    this.#reply = this.#session = this.#probe = this.#echo = this.#link = null;
+    this.#reply = this.#session = this.#probe = this.#echo = null;
   }
 
   /**
@@ -355,7 +352,6 @@ export class Follower {
     const early = this.#session?.subject === consumer.deliverSubject ? this.#session : null;
     if (early !== null) this.#session = null;
     this.#enter("active");
-    this.#link = this.#target.bus.leafSender();
     this.#needsNewName =
       !consumer.isSourcing && !consumer.needsConfirmation && consumer.name === position.consumer;
     this.#session = early ?? this.#open(consumer.deliverSubject);

@@ -223,10 +223,6 @@ export class AccountBus implements Bus {
     return sender instanceof Link && sender.kind === KIND_LEAF ? sender : null;
   }
 
-  isClosed(link: Link): boolean {
-    return !isOpen(link);
-  }
-
   /** HOT PATH. */
   noteLeafPublish(): Millis {
     const { engine, scheduler } = this.context;

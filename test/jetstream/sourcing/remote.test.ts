@@ -200,16 +200,20 @@ test("after a link is replaced, a silent consumer is replaced within two seconds
   equal(origin.creations.length, 2);
 });
 
-test("a new link ends a consumer without an echo only if the consumer's own link has closed", () => {
-  const origin = new Origin();
-  const bus = origin.h.bus();
-  bus.isLeafLinked = true;
-  origin.accept();
-  for (const creations of [1, 2]) {
-    origin.linkUp();
-    origin.h.advance(5000);
-    equal(origin.creations.length, creations);
+test("a consumer that continues on a new link is kept, whatever its origin", () => {
+  for (const config of [{}, { sourcing: true }, { sourcing: true, ack_policy: "flow_control" }]) {
+    const origin = new Origin();
+    const bus = origin.h.bus();
+    bus.isLeafLinked = true;
+    origin.accept(config);
+    origin.deliver(1, 1);
+    origin.h.advance(3000);
     bus.leafLink = {};
+    origin.linkUp();
+    origin.h.advance(200);
+    origin.deliver(2, 2);
+    origin.h.advance(5000);
+    deepEqual([origin.bodies, origin.requests.length], [["1", "2"], 1]);
   }
 });
 
