@@ -137,14 +137,16 @@ export function consumerRequest(
 
 /**
  * A request that every origin refuses, so it changes nothing there. It has the subjects of the real
- * one, and needs no further permission.
+ * one, and needs no further permission. In a cluster, `direct` makes the stream's leader answer it.
+ * Otherwise the meta leader would, which may be out of reach while the stream works.
  */
 export function echoRequest(
   target: SourcingTarget,
   origin: Origin,
   position: Position,
 ): ConsumerRequest {
-  return { ...consumerRequest(target, origin, position, UNKNOWN_LEVEL), body: "{}" };
+  const body = origin.config.consumer ? "{}" : writeJson({ config: { direct: true } });
+  return { ...consumerRequest(target, origin, position, UNKNOWN_LEVEL), body };
 }
 
 function startOf({ config }: Origin, { seq, since }: Position) {

@@ -17,7 +17,7 @@ function connect(origin: Harness, target: Harness, isLost: () => boolean): () =>
   let deliveries = toTarget("none");
   const request = (message: Routed): void => {
     const { config } = JSON.parse(message.body);
-    if (config === undefined) return toOrigin(message);
+    if (config.deliver_subject === undefined) return toOrigin(message);
     deliveries.close();
     toOrigin(message);
     origin.advance();

@@ -5,6 +5,9 @@ import { accountHash, utf8Bytes } from "../../../src/core/index.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
 import { Harness, type Headers, type Loose, type Received } from "../harness.ts";
 
+/** In a cluster, the stream's leader answers a direct request, also if the meta leader is out of reach. */
+const ECHO = '{"config":{"direct":true}}';
+
 class Origin {
   readonly h = new Harness({ domain: "near" });
   requests = this.h.subscribe("$JS.far.API.>");
@@ -29,11 +32,11 @@ class Origin {
 
   /** The requests for a consumer, without those for an echo. */
   get creations(): Received[] {
-    return this.requests.filter(({ body }) => body !== "{}");
+    return this.requests.filter(({ body }) => body !== ECHO);
   }
 
   echo(): void {
-    equal(this.last.body, "{}");
+    equal(this.last.body, ECHO);
     this.respond(refusal(10_185));
   }
 
