@@ -110,6 +110,11 @@ const COLD: readonly { before?: string; after: string; refusal: string }[] = [
   { after: "port: 1", refusal: "config reload not supported for Port: old=4222, new=1" },
   { after: "http: 1", refusal: "config reload not supported for HTTPPort: old=0, new=1" },
   {
+    before: 'http: "0.0.0.0:1"',
+    after: 'http: "127.0.0.1:1"',
+    refusal: "config reload not supported for HTTPHost: old=0.0.0.0, new=127.0.0.1",
+  },
+  {
     after: "lame_duck_duration: 60s",
     refusal: "config reload not supported for LameDuckDuration: old=2m0s, new=1m0s",
   },

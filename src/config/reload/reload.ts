@@ -31,7 +31,6 @@ type Member = keyof Options;
 
 const WORDING: Wording<Options> = {
   httpPort: { field: "HTTPPort" },
-  httpHost: { field: "HTTPHost" },
   httpsPort: { field: "HTTPSPort" },
   httpBasePath: { field: "HTTPBasePath" },
   maxSubscriptions: { field: "MaxSubs" },
@@ -94,6 +93,9 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   for (const one of diffBlock(OPTIONS, before, after, WORDING)) {
     if (!SPECIAL.has(one.member)) diffMember(one, before, after, diff);
   }
+  // `http` and `https` set this member, which has no row of its own.
+  if ((before.httpPort || before.httpsPort) !== 0 && before.httpHost !== after.httpHost)
+    refuse("HTTPHost", before.httpHost, after.httpHost, diff);
   const log = next.reloadBounds ? startupLimitsLog(old, next) : [];
   if (log.length > 0) diff.changes.push({ name: "bounds", log });
   diffTls(before.tls, after.tls, diff);
