@@ -25,13 +25,8 @@ import {
   isInternal,
   withRequiredLevel,
 } from "../consumer/config.ts";
-import { type Consumer, MAX_DURATION } from "../consumer/consumer.ts";
-import {
-  consumersOf,
-  findConsumer,
-  GENERATED_NAME_LENGTH,
-  putConsumer,
-} from "../consumer/create.ts";
+import { Consumer, MAX_DURATION } from "../consumer/consumer.ts";
+import { findConsumer, GENERATED_NAME_LENGTH, putConsumer } from "../consumer/create.ts";
 import { PullOutlet } from "../consumer/outlet/pull.ts";
 import { STREAM_IDENTITY } from "../consumer/reset.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -216,23 +211,24 @@ function requireConsumer(call: ApiCall): Consumer {
   return consumer;
 }
 
-function listed(stream: Stream): Consumer[] {
-  return consumersOf(stream).filter((consumer) => !consumer.isHidden);
+function* listed(stream: Stream): Task<Consumer[]> {
+  return (yield* stream.listedConsumers()).filter((consumer) => consumer instanceof Consumer);
 }
 
 function* names(call: ApiCall): Task<JsonObject> {
   const { offset } = call.decodeOptional(PAGE_REQUEST);
   const stream = call.stream();
-  const all = [...listed(stream).map(({ name }) => name), ...stream.offlineConsumers.keys()];
-  const { items, ...paging } = page(yield* sorted(all, compareNames), offset, NAMES_PAGE_SIZE);
+  let all = (yield* listed(stream)).map(({ name }) => name);
+  if (stream.offlineConsumers.size > 0)
+    all = yield* sorted([...all, ...stream.offlineConsumers.keys()], compareNames);
+  const { items, ...paging } = page(all, offset, NAMES_PAGE_SIZE);
   return { ...paging, consumers: items };
 }
 
 function* list(call: ApiCall): Task<JsonObject> {
   const { offset } = call.decodeOptional(PAGE_REQUEST);
   const stream = call.stream();
-  const all = yield* sorted(listed(stream), (a, b) => compareNames(a.name, b.name));
-  const { items, ...paging } = page(all, offset, LIST_PAGE_SIZE);
+  const { items, ...paging } = page(yield* listed(stream), offset, LIST_PAGE_SIZE);
   for (const { cursor } of items) {
     yield* cursor.counted();
     yield;

@@ -2,7 +2,15 @@
  * The consumers of one stream, by name and by subject. The cost of a message depends on the
  * consumers that it concerns, so a stream can have one for each of many thousand devices.
  */
-import { hasEmptyToken, hasWildcard, type Latin1, Sublist } from "../../core/index.ts";
+import {
+  hasEmptyToken,
+  hasWildcard,
+  type Latin1,
+  sorted,
+  Sublist,
+  type Task,
+} from "../../core/index.ts";
+import { compareNames } from "../base/names.ts";
 import type { StreamConsumer } from "./attachments.ts";
 
 /** Up to this many consumers, asking each one is cheaper than a lookup. */
@@ -32,6 +40,7 @@ export class ConsumerSet {
   readonly #patterns = new Map<StreamConsumer, readonly Latin1[]>();
   /** Lists are replaced after a change, so that a loop over one is safe. */
   #all: readonly StreamConsumer[] | null = null;
+  #sorted: readonly StreamConsumer[] | null = null;
   #lastSubject: Latin1 | null = null;
   #lastFound: readonly StreamConsumer[] = [];
   #hiddenCount = 0;
@@ -55,6 +64,16 @@ export class ConsumerSet {
 
   get all(): readonly StreamConsumer[] {
     return (this.#all ??= [...this.#byName.values()]);
+  }
+
+  /** Those that are not hidden, by name. Every page of a list needs this order, so it is kept. */
+  *listed(): Task<readonly StreamConsumer[]> {
+    if (this.#sorted !== null) return this.#sorted;
+    const { all } = this;
+    const shown = all.filter(({ isHidden }) => !isHidden);
+    const list = yield* sorted(shown, (a, b) => compareNames(a.name, b.name));
+    if (this.#all === all) this.#sorted = list;
+    return list;
   }
 
   get patterns(): readonly Latin1[] {
@@ -104,7 +123,7 @@ export class ConsumerSet {
   #count({ isHidden, isInternal }: StreamConsumer, change: 1 | -1): void {
     if (isHidden) this.#hiddenCount += change;
     if (isInternal) this.#internalCount += change;
-    this.#all = this.#lastSubject = null;
+    this.#all = this.#sorted = this.#lastSubject = null;
     this.#lastFound = [];
   }
 }

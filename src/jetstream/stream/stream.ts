@@ -154,6 +154,10 @@ export class Stream implements StreamContext {
     return this.#consumers.byName;
   }
 
+  listedConsumers(): Task<readonly StreamConsumer[]> {
+    return this.#consumers.listed();
+  }
+
   /** The patterns of all consumers, with repeats. */
   get consumerPatterns(): readonly Latin1[] {
     return this.#consumers.patterns;

@@ -185,6 +185,20 @@ test("names are sorted and paged, and a deleted consumer leaves nothing behind",
   equal(f.info().error.err_code, 10014);
 });
 
+test("the kept order of a list follows each change of the consumers", () => {
+  const f = new Fixture().add({}, "C").add({}, "A");
+  const listed = (): string => {
+    const names = f.api("CONSUMER.LIST.S").consumers.map(({ name }: Loose) => name);
+    deepEqual(f.api("CONSUMER.NAMES.S").consumers, names);
+    return names.join("");
+  };
+  equal(listed(), "AC");
+  f.add({}, "B").add({ direct: true, durable_name: "", ack_policy: "none", ...PUSH }, "H");
+  equal(listed(), "ABC");
+  f.api("CONSUMER.DELETE.S.A");
+  equal(listed(), "BC");
+});
+
 test("an ephemeral consumer is deleted once nobody asks or has an ack to send", () => {
   const f = new Fixture().fill(1);
   const config = { ack_policy: "explicit", ack_wait: 20 * SECOND };
