@@ -16,9 +16,12 @@ import { commas, someOf } from "./words.ts";
 
 const PAGE_SIZE = 256;
 const MAX_CACHED_SUBJECTS = 50_000;
-const PARALLEL_PAGES = 48;
+const [MIN_PAGES, FIRST_PAGES, MAX_PAGES] = [2, 4, 48];
 /** A cluster waits 4 s for the consumers of a dead member before it sends a page without them. */
 const PAGE_TIMEOUT = 10_000;
+/** That limit also hits a busy cluster, so a round of pages is sized to take this long. */
+const ROUND_TIME = 1500;
+const PARALLEL_INFOS = 1024;
 
 interface Position {
   /** Counts deliveries, also repeated ones. */
@@ -59,13 +62,52 @@ const isLeaderless = ({ cluster }: ConsumerInfo): boolean =>
   Boolean(cluster?.name) && !cluster?.leader;
 const isDevice = ({ config }: ConsumerInfo): boolean =>
   config.deliver_subject?.startsWith(deliverSubject("")) === true;
+/** A member gives such an answer for a consumer that it has not started yet. */
+const isBlank = ({ cluster, delivered, num_pending }: ConsumerInfo): boolean =>
+  cluster === undefined && delivered.stream_seq + num_pending === 0;
 
-/** A consumer is null if the hub cannot report on it. `offline` gets the reasons of those that it cannot open. */
+/**
+ * Reads all consumers, or at least those with these `names`. A consumer is null if the hub cannot
+ * report on it. `offline` gets the reasons of those that it cannot open.
+ */
 export async function readConsumers(
+  api: JetStreamApi,
+  stream: StreamInfo,
+  gaps: string[],
+  offline = new Map<string, string>(),
+  names?: readonly string[],
+): Promise<Map<string, ConsumerInfo | null>> {
+  const count = stream.state.consumer_count;
+  // A call costs about twice as much as an entry of a page.
+  const isByName = names !== undefined && count > PAGE_SIZE && 2 * names.length < count;
+  const found = isByName ? await readByName(api, stream, names).catch(() => null) : null;
+  return found ?? readPages(api, count, gaps, offline);
+}
+
+/** Rejects at the first fault. Pages explain it, and wait only once for a dead member. */
+async function readByName(
+  api: JetStreamApi,
+  stream: StreamInfo,
+  names: readonly string[],
+): Promise<Map<string, ConsumerInfo>> {
+  const found = new Map<string, ConsumerInfo>();
+  const read = async (name: string): Promise<void> => {
+    const info = await api.call<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`);
+    if (isLeaderless(info) || (stream.cluster?.name && isBlank(info)))
+      throw new Error(`the hub has not reported on ${name}`);
+    if (isDevice(info)) found.set(name, info);
+  };
+  // The hub logs each denied call, so one goes ahead.
+  await inParallel(names.slice(0, 1), 1, read);
+  await inParallel(names.slice(1), PARALLEL_INFOS, read);
+  return found;
+}
+
+async function readPages(
   api: JetStreamApi,
   count: number,
   gaps: string[],
-  offline = new Map<string, string>(),
+  offline: Map<string, string>,
 ): Promise<Map<string, ConsumerInfo | null>> {
   const found = new Map<string, ConsumerInfo | null>();
   /** Somebody who reads the commands has a consumer too. */
@@ -74,6 +116,7 @@ export async function readConsumers(
     count,
     "the hub has no leader for their consumers, as when a member is down",
   ];
+  let hasWaited = false;
   const readPage = async (offset: number): Promise<void> => {
     const page = await api.callWithRetries<Page>(
       `CONSUMER.LIST.${COMMANDS_STREAM}`,
@@ -81,6 +124,7 @@ export async function readConsumers(
       PAGE_TIMEOUT,
     );
     total = Math.max(total, page.total);
+    hasWaited ||= Boolean(page.missing?.length);
     for (const info of page.consumers ?? []) {
       if (!info.name) continue;
       found.set(info.name, isLeaderless(info) ? null : info);
@@ -92,13 +136,16 @@ export async function readConsumers(
       if (found.has(name)) offline.set(name, reason);
   };
   // The stream's count can be too low, because in a cluster it may be that of one member.
-  for (let next = 0; next === 0 || next < total;) {
-    const offsets: number[] = [];
-    for (; next === 0 || next < total; next += PAGE_SIZE) offsets.push(next);
-    await inParallel(offsets, PARALLEL_PAGES, readPage).catch((error: unknown) => {
+  for (let [next, width] = [0, FIRST_PAGES]; next === 0 || next < total;) {
+    const [offsets, began] = [[] as number[], performance.now()];
+    for (; (next === 0 || next < total) && offsets.length < width; next += PAGE_SIZE)
+      offsets.push(next);
+    await inParallel(offsets, width, readPage).catch((error: unknown) => {
       cause = messageOf(error);
       [total, next] = [Infinity, Infinity];
     });
+    const fitting = Math.floor((width * ROUND_TIME) / (performance.now() - began));
+    width = hasWaited ? MAX_PAGES : Math.min(Math.max(fitting, MIN_PAGES), MAX_PAGES);
   }
   if (found.size < total)
     for (const name of await api.consumerNames()) found.set(name, found.get(name) ?? null);
@@ -122,7 +169,7 @@ export async function readSomeConsumers(
   stream: StreamInfo,
   names: readonly string[],
 ): Promise<Consumers> {
-  if (names.length > PAGE_SIZE) return readConsumers(api, stream.state.consumer_count, []);
+  if (names.length > PAGE_SIZE) return readConsumers(api, stream, [], undefined, names);
   const found = new Map<string, ConsumerInfo | null>();
   const blank: string[] = [];
   await inParallel(names, PAGE_SIZE, async (name) => {
@@ -130,18 +177,17 @@ export async function readSomeConsumers(
       const info = await api.call<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`);
       if (!isDevice(info)) return;
       found.set(name, isLeaderless(info) ? null : info);
-      if (info.cluster === undefined && info.delivered.stream_seq + info.num_pending === 0)
-        blank.push(name);
+      if (isBlank(info)) blank.push(name);
     } catch (error) {
       if (hasCode(error, CODES.denied)) throw error;
       if (!hasCode(error, CODES.consumerNotFound)) found.set(name, null);
     }
   });
   if (blank.length === 0 || !stream.cluster?.name) return found;
-  // A member gives a blank answer for a consumer that it has not started yet. A single server with an
-  // uplink or a cluster name gives the same for one without commands. Only the list tells them apart.
+  // A single server with an uplink or a cluster name gives a blank answer for a consumer without
+  // commands. Only the list tells it from a member.
   if (stream.cluster.replicas === undefined)
-    return readConsumers(api, stream.state.consumer_count, []);
+    return readPages(api, stream.state.consumer_count, [], new Map());
   for (const name of blank) found.set(name, null);
   return found;
 }

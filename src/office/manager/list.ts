@@ -35,7 +35,7 @@ export async function readFleet(
   const clock = clockOf(stream);
   const offline = new Map<string, string>();
   const [consumers, statusStream, reported] = await Promise.all([
-    readConsumers(api, stream.state.consumer_count, gaps, offline),
+    readConsumers(api, stream, gaps, offline),
     api.stream(STATUS_STREAM).catch((error: unknown) => messageOf(error)),
     api.subjects(STATUS_STREAM).catch(() => []),
   ]);

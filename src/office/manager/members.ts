@@ -159,7 +159,7 @@ async function repair(
   { existing, updated, notes }: AddReport,
 ): Promise<void> {
   const offline = new Map<string, string>();
-  const consumers = await readConsumers(api, stream.state.consumer_count, [], offline);
+  const consumers = await readConsumers(api, stream, [], offline, existing);
   const unopened = existing.filter((name) => offline.has(name));
   if (unopened.length > 0)
     notes.push(`The consumer of ${someOf(unopened)} is offline. ${OFFLINE_REMEDY}`);

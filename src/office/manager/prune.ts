@@ -48,7 +48,7 @@ export async function prune(
     throw badArgument("--include-open needs --results");
   const stream = await api.existingStream(COMMANDS_STREAM);
   const gaps: string[] = [];
-  const consumers = await readConsumers(api, stream.state.consumer_count, gaps);
+  const consumers = await readConsumers(api, stream, gaps);
   const taken = new TakenCommands(api, stream, consumers);
   const results = await api
     .stream(RESULTS_STREAM)

@@ -45,6 +45,14 @@ export async function readStatus(
   throw new ApiError(0, `the hub answers ${msg.headers?.code}`);
 }
 
+export const scanStatuses = (
+  api: JetStreamApi,
+  visit: (name: string, report: Report) => void,
+): Promise<void> =>
+  scan(api, { stream: STATUS_STREAM, withPayloads: true }, (stored) =>
+    visit(senderOf(stored.subject), reportOf(stored)),
+  );
+
 /** Reads at least the statuses of these devices, as the stream's leader has them. */
 export async function readStatuses(
   api: JetStreamApi,
@@ -52,9 +60,7 @@ export async function readStatuses(
 ): Promise<Map<string, Report>> {
   const found = new Map<string, Report>();
   if (names.length > MAX_SINGLE_READS) {
-    await scan(api, { stream: STATUS_STREAM, withPayloads: true }, (stored) =>
-      found.set(senderOf(stored.subject), reportOf(stored)),
-    );
+    await scanStatuses(api, (name, report) => found.set(name, report));
     return found;
   }
   await inParallel(names, MAX_SINGLE_READS, async (name) => {

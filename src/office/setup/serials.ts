@@ -1,14 +1,18 @@
 /** Compares the folder's serial with what the devices report and have answered. */
+import { deviceNameFault } from "../../config/index.ts";
 import { RESULTS_STREAM } from "../../fleet/contract/names.ts";
 import type { RequestRow, StreamDevice } from "../../fleet/contract/rows.ts";
 import { absentIf, CODES, type StreamInfo } from "../manager/api.ts";
 import { codeOf } from "../manager/errors.ts";
 import type { FleetManager } from "../manager/index.ts";
 import { recordSubject } from "../manager/requests/records.ts";
+import { scanStatuses } from "../manager/statuses.ts";
 import { someOf } from "../manager/words.ts";
 import { printable } from "../../core/index.ts";
 import { SetupError } from "./errors.ts";
 import type { DeviceConfig } from "./device-config.ts";
+
+type Configured = Pick<StreamDevice, "name" | "config">;
 
 /** A device runs each ID once, so each repeat of a failed or expired change is a further round. */
 export const changeId = (serial: number, round: number): string =>
@@ -25,7 +29,7 @@ export const aheadText = (serial: number): string =>
 /** The user chooses a higher serial, because a device can report any. */
 export function checkSerialIsUnused(
   { hasChanged, serial }: DeviceConfig,
-  devices: readonly StreamDevice[],
+  devices: readonly Configured[],
 ): void {
   const ahead = devices.filter(({ config = 0 }) => hasChanged && config >= serial);
   if (ahead.length === 0) return;
@@ -56,6 +60,15 @@ async function changeIds({ api }: FleetManager, from: number, to: number): Promi
   return [...new Set(found.map(({ serial, round }) => changeId(serial, round)))];
 }
 
+/** As in the list, a status that the hub cannot supply counts as none. */
+async function reportedSerials({ api }: FleetManager): Promise<Configured[]> {
+  const serials = new Map<string, number | undefined>();
+  await scanStatuses(api, (name, { status }) => {
+    if (deviceNameFault(name) === null) serials.set(name, status?.config);
+  }).catch(() => null);
+  return [...serials.keys()].sort().map((name) => ({ name, config: serials.get(name) }));
+}
+
 /**
  * An installation has no proof, so it must not get a configuration whose only proofs have failed.
  * Another group's edit raises the serial too, so a group's text may have been sent under several.
@@ -63,10 +76,10 @@ async function changeIds({ api }: FleetManager, from: number, to: number): Promi
 export async function checkIssuable(fleet: FleetManager, config: DeviceConfig): Promise<void> {
   const { serial, hasChanged } = config;
   if (serial === 0) return;
-  const { devices } = await fleet.list();
+  const devices = await reportedSerials(fleet);
   checkSerialIsUnused(config, devices);
   for (const { name: group, since, has } of config.chosenGroups) {
-    const runsIt = ({ name, config: own = -1 }: StreamDevice): boolean =>
+    const runsIt = ({ name, config: own = -1 }: Configured): boolean =>
       has(name) && own >= since && own <= serial;
     if ((hasChanged && since === serial) || devices.some(runsIt)) continue;
     const rows: RequestRow[] = [];

@@ -101,7 +101,7 @@ export class History extends Ledger {
     known?: Consumers,
     visit?: (command: Command, isOpen: boolean) => void,
   ): Promise<void> {
-    const [api, cursor, { last_seq, consumer_count }] = [this.#api, this.#commands, stream.state];
+    const [api, cursor, { last_seq }] = [this.#api, this.#commands, stream.state];
     const change = cursor.check(stream);
     this.#isOutdated ||= change === "replaced";
     this.#hasDeletedCommands ||= change === "deletions";
@@ -115,10 +115,7 @@ export class History extends Ledger {
     this.#hasDeletedCommands = false;
     for (const seq of this.#stored.keys()) if (seq < cursor.first) this.#stored.delete(seq);
     if (cursor.next > last_seq) return;
-    const addressees = addresseesIn(
-      stream,
-      known ?? (await readConsumers(api, consumer_count, [])),
-    );
+    const addressees = addresseesIn(stream, known ?? (await readConsumers(api, stream, [])));
     const open = new Set(this.#copies.map(({ seq }) => seq));
     await scanCommands(api, stream, { from: cursor.next }, (command) => {
       const { id, seq, subject } = command;

@@ -196,7 +196,7 @@ async function adoptRequests(
   const { names } = ledger.scope;
   const consumers = await (names
     ? readSomeConsumers(api, stream, names)
-    : readConsumers(api, stream.state.consumer_count, []));
+    : readConsumers(api, stream, []));
   const addressees = addresseesIn(stream, consumers);
   for (const command of foreign)
     for (const name of addressees(command.subject)) ledger.adopt(command, name);
