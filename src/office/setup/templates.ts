@@ -84,6 +84,8 @@ export const frontConf = (plan: Plan): string =>
   `# A front. After an edit, repeat "frond fleet create", and install the new archives.
 include "accounts.conf"
 store_dir: "data"
+# A front has no streams. With the members' domain, a leaf node can reach theirs.
+jetstream { domain: hub, enabled: false }
 
 # The office connects to the members.
 host: $INTERFACE

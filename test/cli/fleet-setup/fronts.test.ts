@@ -74,6 +74,7 @@ test("members get the streams and no limit on consumers, and fronts get the devi
     [front.serverName, front.leafnodes.port, front.jetstream.enabled, front.cluster?.noAdvertise],
     ["acme-front-2", PORTS.leafPort, false, true],
   );
+  equal(front.jetstream.domain, member.jetstream.domain);
   // nats-server takes the number of its routes for the size of the JetStream cluster.
   for (const { cluster } of [member, front])
     deepEqual(
@@ -154,6 +155,7 @@ test("a fault in front.conf is reported under that name", async () => {
   await rejects(office.change(""), /front\.conf: .*route port .* is open/);
   for (const [line, warning] of [
     ["no_advertise: true", /front\.conf: .*no_advertise/],
+    [/^jetstream .*/m, /front\.conf: .*domain: hub/],
     ['"frond.front": "true"', /front\.conf: .*frond\.front/],
     [/"frond.confine".*/, /front\.conf: .*frond\.confine/],
     ['"frond.save_revocations": "true"', /front\.conf: .*frond\.save_revocations/],

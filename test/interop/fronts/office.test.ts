@@ -86,6 +86,14 @@ test("the office's commands work with fronts", { skip }, async (t) => {
       doesNotMatch(await fleet.run(command), /warning:|error:/);
   });
 
+  await t.test("a front answers requests for the members' domain", async () => {
+    const nc = await connectTo(spare, "acme/office.creds");
+    const answer = await nc
+      .request("$JS.hub.API.STREAM.NAMES", "", { timeout: 60_000 })
+      .finally(() => nc.close());
+    match(answer.string(), /READINGS/);
+  });
+
   await t.test("the members offer their clients no front", async () => {
     deepEqual(
       await logIn(member, "acme/office.creds"),
