@@ -36,10 +36,10 @@ async function backlogSite(t: TestContext, count: number, config = frontConfig("
       arrived.messages
         .filter(({ subject }) => subject === `backlog.${i}`)
         .map(({ body }) => Number(body.split(".")[5])),
-    send(i: number, messages: number) {
+    send(i: number, messages: number, size = 0) {
       for (let n = 1; n <= messages; n++) {
         const reply = `_INBOX.${i}.id.500.fail.${n}.${n === 1 ? 0 : 1}.$FI`;
-        devices[i]?.publish(`backlog.${i}`, reply, reply);
+        devices[i]?.publish(`backlog.${i}`, reply.padEnd(size), reply);
       }
     },
     async work(time: number, isDone = () => false) {
@@ -51,7 +51,7 @@ async function backlogSite(t: TestContext, count: number, config = frontConfig("
         for (; stream.done < end; stream.done++) {
           const wait = stream.now - Number(queuedAt[stream.done]);
           stream.longestWait = Math.max(stream.longestWait, wait);
-          const reply = String(arrived.messages[stream.done]?.body);
+          const reply = String(arrived.messages[stream.done]?.body).trimEnd();
           if ((stream.done + 1) % stream.flow === 0) member.publish(reply, "");
         }
       }
@@ -91,6 +91,22 @@ test("paused links take turns, and a link without a batch does not wait", async 
   equal(fleet.from(3).length, 500);
   const shares = [0, 1, 2].map((i) => fleet.from(i).length);
   ok(Math.min(...shares) > Math.max(...shares) / 2, shares.join());
+});
+
+test("a turn has fewer large messages, so that small ones wait no longer behind them", async (t) => {
+  const fleet = await backlogSite(t, 9);
+  fleet.stream.rate = 500;
+  for (let i = 0; i < 8; i++) fleet.send(i, 600, 8000);
+  await fleet.work(SECOND);
+  ok(Number(fleet.paused()) > 0);
+  fleet.send(8, 100);
+  const before = fleet.arrived.messages.length;
+  await fleet.work(MINUTE, () => fleet.from(8).length === 100);
+  const passed = fleet.arrived.messages.length - before;
+  ok(passed < 1000, `${passed}`);
+  await fleet.work(MINUTE, () => fleet.stream.done === 4900);
+  ok(fleet.stream.now < 11 * SECOND, "the stream was never idle");
+  for (let i = 0; i < 8; i++) deepEqual(fleet.from(i), upTo(600));
 });
 
 test("a fast stream that answers one message in 500 is not slowed to the smallest window", async (t) => {

@@ -30,7 +30,7 @@ const TARGET_DELAY: Millis = 500;
 const MIN_WINDOW = 1000;
 /** By default, nats-server queues 100,000 messages for a stream, from all fronts together. */
 const MAX_WINDOW = 10_000;
-/** The messages of all turns together. A round must end before the stream forgets the open batches. */
+/** The weight of all turns together. A round must end before the stream forgets the open batches. */
 const ROUND = 100_000;
 const [MIN_TURN, MAX_TURN] = [16, 250];
 const CROWD = 32;
@@ -42,6 +42,9 @@ const SLOTS = 32_768;
 const BATCH_SUFFIX = latin1Bytes(".$FI");
 /** The stream answers the first message of an open batch before it has stored anything. */
 const START_SUFFIX = latin1Bytes(".0.$FI");
+
+/** A message weighs 1, plus 1 for each KiB, because a stream takes longer for a large one. */
+const weightOf = ({ size }: Message): number => 1 + (size >> 10);
 
 function replyEndsWith({ bytes, replyStart, replyEnd }: Message, suffix: Uint8Array): boolean {
   const start = replyEnd - suffix.length;
@@ -62,7 +65,7 @@ export class BatchWindow {
   readonly #paused = new Set<Link>();
   /** The links whose turn is given, and whose input still waits for this server. */
   readonly #resumed = new Set<Link>();
-  /** The messages that a link has left of its turn. */
+  /** The weight that a link has left of its turn. */
   readonly #turns = new WeakMap<Link, number>();
   #turn = MAX_TURN;
   #sent = 0;
@@ -126,7 +129,7 @@ export class BatchWindow {
       this.#queues[slot] = this.#sent - this.#answered;
     }
     if (this.#paused.size === 0 && this.#hasRoom) return;
-    const left = (this.#turns.get(link) ?? 0) - 1;
+    const left = (this.#turns.get(link) ?? 0) - weightOf(m);
     this.#turns.set(link, left);
     // The last input of a lost link must not delay the device's next link.
     if (left > 0 || link.shutdown.transport !== "open") return;
