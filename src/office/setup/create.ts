@@ -31,6 +31,8 @@ import { deviceConf, frontConf } from "./templates.ts";
 
 const GITIGNORE = ".gitignore";
 const SECRETS = ["*key.pem", "*.key", "*.creds", "*.tar", "*.part"];
+const ONE_FRONT =
+  'The fleet has one front. Install its archive on one machine only, or "frond fleet revoke" can miss the others. Give each machine to --front, and a name that they share to --alias';
 
 export interface CreateReport {
   readonly folder: FleetFolder;
@@ -65,6 +67,7 @@ export function createFleet(
       await checkFronts(office, new FleetFolder(dir, before), folder.record, flags);
     folder.update({});
     if (before?.config !== undefined) warnOfFormerUrls(before, folder.record, office.warn);
+    if (before?.fronts === undefined && folder.record.fronts?.length === 1) office.warn(ONE_FRONT);
     ignoreSecrets(folder);
     const account = await ensureLogins(office, folder);
     const { files, expires } = await renewCertificates(folder);

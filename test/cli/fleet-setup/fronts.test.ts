@@ -139,6 +139,12 @@ test("a front keeps its number, and a removed one loses its archive", async () =
   deepEqual(await names("z"), ["acme-hub-3"]);
 });
 
+test("a single front may be a name that machines share, so it gets a warning", async () => {
+  const warned = async (fronts: string) => (await Office.with(fronts)).warnings;
+  match(await warned("f"), /one machine only/);
+  doesNotMatch(await warned("fg"), /one machine only/);
+});
+
 test("wrong fronts are refused with their cause", () => {
   const fronted = planOf("acme", { hub, front: ["x"] });
   throws(() => planOf("acme", { hub: ["a"], front: ["x"] }), /needs a cluster/);
