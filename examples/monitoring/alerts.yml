@@ -76,14 +76,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The device {{ $labels.name }}{{ with $labels.account }} of account {{ . }}{{ end }} is offline"
-          description: "`frond fleet --offline` shows the cause. `frond fleet forget` retires a device."
+          description: "`frond fleet --offline` shows the cause. `frond fleet forget` retires a device. If the alert names an account, run it on the hub, with `-c FILE`."
       - alert: FrondRosterIncomplete
         expr: max(frond_roster_missing_members) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "A cluster member is missing, so its offline devices raise no alert"
-          description: "`frond fleet` names the member. `frond fleet forget` retires it."
+          description: "On each other member, `frond fleet -c FILE` names it, and `frond fleet forget NAME -c FILE` retires it."
       - alert: FrondDeviceCredentialsExpiring
         expr: max by (account, name) (frond_device_credentials_left_seconds) < 14 * 86400
         for: 15m

@@ -7,6 +7,9 @@ scrape_configs:
     params: { leafz: [names] }
     static_configs:
       - targets: ["127.0.0.1:8222"]
+    # Beside the next job, drop the hub's roster, or each device raises two alerts:
+    # metric_relabel_configs:
+    #   - { source_labels: [__name__], regex: "frond_(devices?|roster)(_.*)?", action: drop }
   # For a fleet, scrape `frond fleet serve` as well, or instead:
   # - job_name: frond-fleet
   #   static_configs:
