@@ -108,6 +108,8 @@ const LATER_HUB_REMEDIES = {
     'Make room on its disk, or shrink a stream with "nats stream edit READINGS --max-bytes SIZE"',
   hub_unclean_stop:
     'Check the requests of that period. "frond fleet create DIR --update" makes a generated hub sync first',
+  member_missing:
+    "Start that member, or install its archive on a new machine. If another member fails, the hub stores nothing",
   hub_expiry_delayed: "If the hub's date is wrong, correct it now, or stop the hub",
   consumer_limit: "Remove the account's limit on consumers, or upgrade the hub, before it restarts",
   duplicate_window:
@@ -200,6 +202,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
     "A Frond hub has used 80 % of its storage limit, has under 10 % and 5 GB free, or lacks the room for a stream's `max_bytes`",
   hub_unclean_stop:
     "A Frond hub may have lost unsynced messages. The warning ends after 7 days or a restart",
+  member_missing: "A member of the cluster has stopped, or has not answered for some minutes",
   hub_expiry_delayed: "A Frond hub applies `frond.expiry_delay`",
   subject_flood: "A device has very many subjects, which take the hub's memory",
   data_flood: "A device holds over half of a nearly full stream",

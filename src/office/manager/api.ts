@@ -196,7 +196,7 @@ export interface StreamInfo {
   };
   readonly cluster?: {
     readonly name?: string;
-    readonly replicas?: readonly { lag?: number; offline?: boolean }[];
+    readonly replicas?: readonly { name?: string; lag?: number; offline?: boolean }[];
   };
   readonly ts?: string;
   /** A Frond hub keeps expired messages for now, because its date may be wrong. */

@@ -57,12 +57,20 @@ export async function hubProblems(
     ...full,
     ...stray,
     ...windowProblems(list.streams),
+    ...memberProblems(commands),
     told !== undefined &&
       told !== receiptSettings(config.max_age / NANOS).republish.dest &&
       problemOf("stale_max_age", `The max_age of ${COMMANDS_STREAM} has changed`),
     refusesTtl && problemOf("ttl_refused", `${COMMANDS_STREAM} refuses commands with Nats-TTL`),
     config.metadata?.[SUPER_CLUSTER_KEY] !== undefined && SUPER_CLUSTER,
   ].filter((problem) => problem !== false);
+}
+
+/** The others carry on, so nothing else shows that the streams have lost a copy. */
+function memberProblems({ cluster }: StreamInfo): Problem[] {
+  const names = cluster?.replicas?.flatMap(({ name = "", offline }) => (offline ? name : [])) ?? [];
+  const text = `The streams have no copy on ${someOf(names)}, which the cluster cannot reach`;
+  return names.length === 0 ? [] : [problemOf("member_missing", text)];
 }
 
 async function strayCommands(
