@@ -4,6 +4,7 @@ import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
 import { type Problem, problemOf } from "../../fleet/contract/problems.ts";
 import { MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
 import type { JetStreamApi, StreamConfig } from "./api.ts";
+import { certificateProblems, type HubCertificate } from "./health/hub-certificates.ts";
 import { someOf } from "./words.ts";
 
 /** In the `server_tags` of each member whose `default_max_consumers` is -1. No API shows that option itself to an account. */
@@ -20,6 +21,13 @@ interface Server {
   readonly cluster?: string;
   readonly tags?: readonly string[];
   readonly metadata?: Readonly<Record<string, string>>;
+  /** Only a front tells when its certificate expires. */
+  readonly expires: number;
+}
+
+interface Answer {
+  readonly server?: Omit<Server, "expires">;
+  readonly data?: { readonly tls_cert_not_after?: string };
 }
 
 /** Yields each server of the cluster as it answers, and none if the login may not ask. */
@@ -27,8 +35,10 @@ async function* servers({ nc, timeout }: JetStreamApi): AsyncGenerator<Server> {
   try {
     const maxWait = Math.min(timeout, MAX_ANSWER_TIME) + (await nc.rtt());
     const request = JSON.stringify({ include_unused: true });
-    for await (const msg of await nc.requestMany(ACCOUNT_PING, request, { maxWait }))
-      yield msg.json<{ server?: Server }>().server ?? {};
+    for await (const msg of await nc.requestMany(ACCOUNT_PING, request, { maxWait })) {
+      const { server, data } = msg.json<Answer>();
+      yield { ...server, expires: Date.parse(data?.tls_cert_not_after ?? "") };
+    }
   } catch {
     // The caller goes on with the answers so far.
   }
@@ -80,19 +90,25 @@ export async function recordFronts(api: JetStreamApi, names: readonly string[]):
   if (JSON.stringify(wanted) !== JSON.stringify(config)) await api.updateStream(wanted);
 }
 
-export async function frontProblems(api: JetStreamApi, config: StreamConfig): Promise<Problem[]> {
+export async function frontProblems(
+  api: JetStreamApi,
+  config: StreamConfig,
+  now: number,
+): Promise<Problem[]> {
   const names = frontNames(config);
   if (names.length === 0) return [];
   const missing = new Set(names);
   let mayAsk = false;
-  for await (const { name = "" } of servers(api)) {
+  const certificates: HubCertificate[] = [];
+  for await (const { name = "", expires } of servers(api)) {
     mayAsk = true;
-    missing.delete(name);
-    if (missing.size === 0) return [];
+    if (missing.delete(name)) certificates.push({ isAuthority: false, name, expires });
+    if (missing.size === 0) break;
   }
-  if (!mayAsk) return [];
+  const expiring = certificateProblems(certificates, now);
+  if (!mayAsk || missing.size === 0) return expiring;
   const which = someOf([...missing]);
   const text = missing.size === 1 ? `The front ${which} does` : `The fronts ${which} do`;
   const left = `${names.length - missing.size} of ${names.length}`;
-  return [problemOf("front_missing", `${text} not answer, which leaves ${left}`)];
+  return [problemOf("front_missing", `${text} not answer, which leaves ${left}`), ...expiring];
 }

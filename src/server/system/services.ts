@@ -18,6 +18,7 @@ import {
   type Link,
   type Task,
   messageOf,
+  rfc3339,
 } from "../../core/index.ts";
 import {
   accountDetail,
@@ -384,7 +385,10 @@ function* statzOrSilence(
     includeUnused: members.include_unused === true,
   });
   const list = data["account_statz"];
-  return Array.isArray(list) && list.length === 0 ? undefined : data;
+  if (Array.isArray(list) && list.length === 0) return undefined;
+  // The office connects to no front, and so cannot see this in a handshake.
+  const expires = state.front ? state.config.tlsCertNotAfter : null;
+  return expires === null ? data : { ...data, tls_cert_not_after: rfc3339(expires) };
 }
 
 function textsOf(members: Members): readonly string[] {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect, credsAuthenticator } from "@nats-io/transport-node";
 import { MAX_CONSUMERS } from "../../../src/fleet/contract/settings.ts";
-import { ACCOUNT_PING } from "../../../src/office/manager/fronts.ts";
+import { ACCOUNT_PING, frontProblems } from "../../../src/office/manager/fronts.ts";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import { reload } from "../generated/site.ts";
 import { natsServer, skipWithout } from "../servers.ts";
@@ -123,6 +123,24 @@ test("the office's commands work with fronts", { skip }, async (t) => {
     await idle.start();
     await eventually("the end of the problem", async () => !alert.test(await metrics()));
   });
+
+  await t.test(
+    "a front's certificate is checked, though the office sees no handshake",
+    async () => {
+      const nc = await site.connect();
+      const [{ api }, config] = [
+        new FleetManager(nc, { timeout: 60_000 }),
+        await commandsOf(fleet),
+      ];
+      const after = (days: number) => frontProblems(api, config, Date.now() + days * 86_400_000);
+      const [today, late] = await Promise.all([after(0), after(720)]).finally(() => nc.close());
+      deepEqual(today, []);
+      deepEqual(late.map(({ text }) => /"(.*)" expires in/.exec(text)?.[1] ?? "").toSorted(), [
+        "acme-front-1",
+        "acme-front-2",
+      ]);
+    },
+  );
 
   await t.test("add passes 1,000 devices, and removes an older office's limit", async () => {
     await setLimit(fleet, MAX_CONSUMERS);

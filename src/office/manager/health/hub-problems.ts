@@ -48,7 +48,7 @@ export async function hubProblems(
     strayCommands(api, commands, consumers).catch(() => []),
     listing,
     config.allow_msg_ttl !== true && hasMessageTtl(api),
-    frontProblems(api, config),
+    frontProblems(api, config, clockOf(commands)()),
   ]);
   return [
     ...offlineProblems(list),
