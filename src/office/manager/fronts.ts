@@ -21,13 +21,14 @@ interface Server {
   readonly cluster?: string;
   readonly tags?: readonly string[];
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Only a front tells when its certificate expires. */
+  /** Only a front tells when its certificate expires, and how many members it reaches. One of 1.0.0 does not. */
   readonly expires: number;
+  readonly members: number | undefined;
 }
 
 interface Answer {
-  readonly server?: Omit<Server, "expires">;
-  readonly data?: { readonly tls_cert_not_after?: string };
+  readonly server?: Omit<Server, "expires" | "members">;
+  readonly data?: { readonly tls_cert_not_after?: string; readonly front_members?: number };
 }
 
 /** Yields each server of the cluster as it answers, and none if the login may not ask. */
@@ -37,7 +38,8 @@ async function* servers({ nc, timeout }: JetStreamApi): AsyncGenerator<Server> {
     const request = JSON.stringify({ include_unused: true });
     for await (const msg of await nc.requestMany(ACCOUNT_PING, request, { maxWait })) {
       const { server, data } = msg.json<Answer>();
-      yield { ...server, expires: Date.parse(data?.tls_cert_not_after ?? "") };
+      const expires = Date.parse(data?.tls_cert_not_after ?? "");
+      yield { ...server, expires, members: data?.front_members };
     }
   } catch {
     // The caller goes on with the answers so far.
@@ -98,17 +100,24 @@ export async function frontProblems(
   const names = frontNames(config);
   if (names.length === 0) return [];
   const missing = new Set(names);
+  // The members that the office's own member reaches, so one that is down does not count.
+  // Without `client_advertise`, a member has an address for each of its interfaces.
+  const all = Math.min(api.nc.info?.connect_urls?.length ?? 0, config.num_replicas);
+  const problems: Problem[] = [];
   let mayAsk = false;
   const certificates: HubCertificate[] = [];
-  for await (const { name = "", expires } of servers(api)) {
+  for await (const { name = "", expires, members = all } of servers(api)) {
     mayAsk = true;
-    if (missing.delete(name)) certificates.push({ isAuthority: false, name, expires });
+    if (!missing.delete(name)) continue;
+    certificates.push({ isAuthority: false, name, expires });
+    const text = `The front ${name} reaches only ${members} of ${all} members`;
+    if (members < all) problems.push(problemOf("front_missing", text));
     if (missing.size === 0) break;
   }
-  const expiring = certificateProblems(certificates, now);
-  if (!mayAsk || missing.size === 0) return expiring;
+  problems.push(...certificateProblems(certificates, now));
+  if (!mayAsk || missing.size === 0) return problems;
   const which = someOf([...missing]);
   const text = missing.size === 1 ? `The front ${which} does` : `The fronts ${which} do`;
   const left = `${names.length - missing.size} of ${names.length}`;
-  return [problemOf("front_missing", `${text} not answer, which leaves ${left}`), ...expiring];
+  return [problemOf("front_missing", `${text} not answer, which leaves ${left}`), ...problems];
 }

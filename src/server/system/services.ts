@@ -386,9 +386,11 @@ function* statzOrSilence(
   });
   const list = data["account_statz"];
   if (Array.isArray(list) && list.length === 0) return undefined;
-  // The office connects to no front, and so cannot see this in a handshake.
-  const expires = state.front ? state.config.tlsCertNotAfter : null;
-  return expires === null ? data : { ...data, tls_cert_not_after: rfc3339(expires) };
+  if (!state.front) return data;
+  // The office connects to no front, so it can learn these in no other way.
+  const expires = state.config.tlsCertNotAfter;
+  const certificate = expires === null ? {} : { tls_cert_not_after: rfc3339(expires) };
+  return { ...data, ...certificate, front_members: state.front.members };
 }
 
 function textsOf(members: Members): readonly string[] {

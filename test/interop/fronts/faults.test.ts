@@ -46,6 +46,30 @@ test("each reading is stored once, and requests finish", options, async (t) => {
   });
 });
 
+test("the list names a front that lacks the route to one member", options, async (t) => {
+  const fleet = await FrontedFleet.start(t, { devices: [] });
+  const [front] = fleet.fronts;
+  const [first, , last] = fleet.members;
+  ok(front && first && last);
+  const [, , toLast, toFront] = await proxyRoutes(t, front);
+  await fleet.addDevices("pump-1");
+  const server = `tls://${first.host}:${fleet.site.ports.port}`;
+  const list = async () => (await fleet.shell(`frond --context acme -s ${server} fleet`)).text;
+  for (const proxy of [toLast, toFront]) {
+    proxy?.refuse(true);
+    proxy?.cut();
+  }
+  await eventually("the warning", async () => /front-1 reaches only 2 of 3/.test(await list()));
+  ok(await front.isHealthy());
+
+  // A member that is down is no fault of the front.
+  await last.stop();
+  await eventually("a list without it", async () => {
+    const text = await list();
+    return /pump-1/.test(text) && !/The front/.test(text);
+  });
+});
+
 test(
   "devices leave a front whose routes go silent, and it returns with them",
   options,
