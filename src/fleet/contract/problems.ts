@@ -116,6 +116,8 @@ const LATER_HUB_REMEDIES = {
     'Shorten it with "nats stream edit STREAM --dupe-window 2m", and let readers drop repeats (see docs/spool-reference.md#repeats)',
   front_missing:
     'Start the front, and check its /healthz and its routes to the members. If you have removed it, run "frond fleet push"',
+  front_lacks_revocations:
+    'Repeat the last "frond fleet revoke". If you have undone a revocation, finish those steps on every front',
   hub_certificate_expiring: "Issue a new certificate, and reload each member and front",
   hub_authority_expiring:
     "Give the devices a new authority while they can still connect (see docs/fleet-recipes.md)",
@@ -208,6 +210,8 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   data_flood: "A device holds over half of a nearly full stream",
   result_flood: "A device has used up its share of `FLEET_RESULTS`",
   front_missing: "A front is down, overloaded or cut off from the members",
+  front_lacks_revocations:
+    "A front has fewer revocations than another, so it may admit a revoked device",
   hub_certificate_expiring: "The certificate of a member or front expires within 30 days",
   hub_authority_expiring: "An authority in the hub's certificate chain expires within 30 days",
 };

@@ -21,14 +21,19 @@ interface Server {
   readonly cluster?: string;
   readonly tags?: readonly string[];
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Only a front tells when its certificate expires, and how many members it reaches. One of 1.0.0 does not. */
+  /** Only a front tells the rest, and one of 1.0.0 does not. */
   readonly expires: number;
   readonly members: number | undefined;
+  readonly revocations: number | undefined;
 }
 
 interface Answer {
-  readonly server?: Omit<Server, "expires" | "members">;
-  readonly data?: { readonly tls_cert_not_after?: string; readonly front_members?: number };
+  readonly server?: Omit<Server, "expires" | "members" | "revocations">;
+  readonly data?: {
+    readonly tls_cert_not_after?: string;
+    readonly front_members?: number;
+    readonly front_revocations?: number;
+  };
 }
 
 /** Yields each server of the cluster as it answers, and none if the login may not ask. */
@@ -39,7 +44,12 @@ async function* servers({ nc, timeout }: JetStreamApi): AsyncGenerator<Server> {
     for await (const msg of await nc.requestMany(ACCOUNT_PING, request, { maxWait })) {
       const { server, data } = msg.json<Answer>();
       const expires = Date.parse(data?.tls_cert_not_after ?? "");
-      yield { ...server, expires, members: data?.front_members };
+      yield {
+        ...server,
+        expires,
+        members: data?.front_members,
+        revocations: data?.front_revocations,
+      };
     }
   } catch {
     // The caller goes on with the answers so far.
@@ -106,18 +116,28 @@ export async function frontProblems(
   const problems: Problem[] = [];
   let mayAsk = false;
   const certificates: HubCertificate[] = [];
-  for await (const { name = "", expires, members = all } of servers(api)) {
+  const revoked = new Map<string, number>();
+  for await (const { name = "", expires, members = all, revocations } of servers(api)) {
     mayAsk = true;
     if (!missing.delete(name)) continue;
     certificates.push({ isAuthority: false, name, expires });
+    if (revocations !== undefined) revoked.set(name, revocations);
     const text = `The front ${name} reaches only ${members} of ${all} members`;
     if (members < all) problems.push(problemOf("front_missing", text));
     if (missing.size === 0) break;
   }
-  problems.push(...certificateProblems(certificates, now));
+  problems.push(...certificateProblems(certificates, now), ...revocationProblems(revoked));
   if (!mayAsk || missing.size === 0) return problems;
   const which = someOf([...missing]);
   const text = missing.size === 1 ? `The front ${which} does` : `The fronts ${which} do`;
   const left = `${names.length - missing.size} of ${names.length}`;
   return [problemOf("front_missing", `${text} not answer, which leaves ${left}`), ...problems];
+}
+
+/** A front that was down during `revoke`, or has an older archive, admits a device that the others refuse. */
+function revocationProblems(counts: ReadonlyMap<string, number>): Problem[] {
+  const most = Math.max(...counts.values());
+  const behind = [...counts].filter(([, count]) => count < most).map(([name]) => name);
+  const text = `Another front has more revocations than ${someOf(behind)}, which may admit a revoked device`;
+  return behind.length === 0 ? [] : [problemOf("front_lacks_revocations", text)];
 }

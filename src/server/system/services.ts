@@ -390,7 +390,9 @@ function* statzOrSilence(
   // The office connects to no front, so it can learn these in no other way.
   const expires = state.config.tlsCertNotAfter;
   const certificate = expires === null ? {} : { tls_cert_not_after: rfc3339(expires) };
-  return { ...data, ...certificate, front_members: state.front.members };
+  const facts = accounts.length === 1 ? state.account(accounts[0] ?? "") : null;
+  const revocations = facts ? { front_revocations: facts.revokedUsers.size } : {};
+  return { ...data, ...certificate, ...revocations, front_members: state.front.members };
 }
 
 function textsOf(members: Members): readonly string[] {
