@@ -76,31 +76,15 @@ export const TOPICS = {
     ),
   ],
   fronts: [
-    ...[
-      ["10,000 devices: duration of the return", "all return with 300 readings"],
-      ["The three members' CPU time", "members' CPU"],
-      ["The two fronts' CPU time", "fronts' CPU"],
-      ["The members' peak memory, together", "members' peak memory"],
-      ["The peak memory of a front with 5,000 links", "a front's peak memory"],
-      ["Readings that were sent again", "readings sent again"],
-      ["Refused batches", "refused batches"],
-      ["The slowest acknowledgement for a front's client", "slowest acknowledgement"],
-    ].map(([title = "", line = ""]) => figure(title, `10,000 devices behind fronts: ${line}`)),
-    ...[
-      ["1,000 devices: duration of the return", "return with fronts"],
-      ["The same without fronts", "return without fronts"],
-      ["The members' CPU time", "members' CPU with fronts"],
-      ["The same without fronts", "members' CPU without fronts"],
-      ["The fronts' CPU time", "fronts' CPU"],
-      ["The members' peak memory, together", "members' peak memory with fronts"],
-      ["The same without fronts", "members' peak memory without fronts"],
-      ["The peak memory of a front with 500 links", "a front's peak memory"],
-      ["Readings that were sent again", "readings sent again with fronts"],
-      ["The same without fronts", "readings sent again without fronts"],
-    ].map(([title = "", line = ""]) =>
-      figure(title, `1,000 devices with and without fronts: ${line}`),
-    ),
-  ],
+    ["Duration of the return", "all return with 300 readings"],
+    ["The three members' CPU time", "members' CPU"],
+    ["The two fronts' CPU time", "fronts' CPU"],
+    ["The members' peak memory, together", "members' peak memory"],
+    ["The peak memory of a front with 5,000 links", "a front's peak memory"],
+    ["Readings that were sent again", "readings sent again"],
+    ["Refused batches", "refused batches"],
+    ["The slowest acknowledgement for a front's client", "slowest acknowledgement"],
+  ].map(([title = "", line = ""]) => figure(title, `10,000 devices behind fronts: ${line}`)),
   "full-hub": [
     ...[
       ["Peak memory while storing 5 million readings", "peak memory"],
@@ -321,6 +305,27 @@ export const HUBS = [
   ),
 ];
 
+/** The second table of fronts in `docs/sizing.md`. `without` is the line of the same work without fronts. */
+export const WITH_AND_WITHOUT_FRONTS = [
+  ["Duration of the return", "return with fronts", "return without fronts"],
+  ["The three members' CPU time", "members' CPU with fronts", "members' CPU without fronts"],
+  ["The two fronts' CPU time", "fronts' CPU"],
+  [
+    "The members' peak memory, together",
+    "members' peak memory with fronts",
+    "members' peak memory without fronts",
+  ],
+  ["The peak memory of a front with 500 links", "a front's peak memory"],
+  [
+    "Readings that were sent again",
+    "readings sent again with fronts",
+    "readings sent again without fronts",
+  ],
+].map(([title = "", ...lines]) => {
+  const [line = "", without] = lines.map((one) => `1,000 devices with and without fronts: ${one}`);
+  return { ...figure(title, line), without };
+});
+
 /** The README's table and the chart. A title names each option that is not a default, and each line is also in a table above. */
 export const HEADLINES = [
   figure("Routing 120 B messages on 2,000 subjects", "1:1, 120 B"),
@@ -386,4 +391,9 @@ export const README_LINES = new Set([
   "running hub, 200 devices: written for a reading",
 ]);
 
-export const FIGURES = [...Object.values(TOPICS).flat(), ...SLOW_LINKS, ...HUBS];
+export const FIGURES = [
+  ...Object.values(TOPICS).flat(),
+  ...SLOW_LINKS,
+  ...HUBS,
+  ...WITH_AND_WITHOUT_FRONTS,
+];

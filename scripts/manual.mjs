@@ -18,6 +18,7 @@ import {
   runText,
   slowLinkCells,
   topicCells,
+  withAndWithoutCells,
 } from "../bench/lib/pages.mjs";
 import { createProgram } from "../dist/src/cli/frond/program.js";
 import { usageText } from "../dist/src/cli/server/usage.js";
@@ -196,6 +197,7 @@ const PAGES = {
   },
   "docs/sizing.md": {
     hubs: `${releasesText(hubCells)}\n\n${recordedTable(hubCells)}`,
+    "without-fronts": recordedTable(withAndWithoutCells),
     ...topics((name) => SIZING_TOPICS.has(name)),
   },
   "docs/troubleshooting.md": {

@@ -1,6 +1,13 @@
 /** Turns the recorded run into the tables and the chart of the manual. */
 import { readFileSync } from "node:fs";
-import { HEADLINES, HUBS, README_LINES, SLOW_LINKS, TOPICS } from "../published.mjs";
+import {
+  HEADLINES,
+  HUBS,
+  README_LINES,
+  SLOW_LINKS,
+  TOPICS,
+  WITH_AND_WITHOUT_FRONTS,
+} from "../published.mjs";
 import { RECORDED, SET_UP, short } from "./report.mjs";
 import { overlaps } from "./statistics.mjs";
 
@@ -162,6 +169,19 @@ export const headlineCells = [
 ];
 export const slowLinkCells = cells(SLOW_LINKS, median);
 export const hubCells = cells(HUBS);
+export const withAndWithoutCells = [
+  ["Work", "With fronts", "Without"],
+  ...WITH_AND_WITHOUT_FRONTS.filter(({ line }) => isRecorded(line)).map(
+    ({ title, line, without }) => {
+      const { frond, unit } = lineOf(line);
+      return [
+        titled(title, line),
+        withRange(frond, unit),
+        withRange(without ? lineOf(without).frond : null, unit),
+      ];
+    },
+  ),
+];
 export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
   name,
   cells: cells(figures),
