@@ -4,22 +4,26 @@
  *
  *     node bench/sleeping-fleet.mjs [LINKED] [SLEEPING]     10,000 and 90,000 by default
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { newestNode } from "../scripts/newest-node.mjs";
-import { addDevices, calm, createCluster, startCluster } from "./lib/generated-cluster.mjs";
+import { addDevices, calm, createCluster, startCluster, until } from "./lib/generated-cluster.mjs";
 import { memory } from "./lib/processes.mjs";
-import { machine } from "./lib/report.mjs";
+import { cell, machine, short } from "./lib/report.mjs";
 import { freePort, frondSide, startServer } from "./lib/servers.mjs";
 import { summarize } from "./lib/statistics.mjs";
-import { FULL, imitatedDevices } from "./load/real-fleet/return.mjs";
+import { imitatedDevices } from "./load/real-fleet/imitations.mjs";
+import { FULL } from "./load/real-fleet/return.mjs";
 import { buildImitation, keptFolder } from "./rows/large-fleet.mjs";
 
 const ROUNDS = 3;
 /** Each `frond fleet add` takes this many names. */
 const PART = 10_000;
+/** The servers of a large fleet may never be calm. */
+const CALM_SECONDS = 15;
+const SERVE_REUSE = 11_000;
 const [linked = 10_000, sleeping = 90_000] = process.argv.slice(2).map(Number);
 
 const imitation = buildImitation();
@@ -37,15 +41,59 @@ async function secondsOf(work) {
   return (performance.now() - began) / 1000;
 }
 
-/** @param {string} title @param {(round: number) => Promise<unknown>} work */
-async function measure(title, work) {
+/**
+ * Prints each round at once. A failed round is printed too, and the others still run.
+ * @param {string} title @param {(round: number) => Promise<unknown>} work
+ */
+async function measure(title, work, pause = 0) {
   const rounds = [];
   for (let round = 0; round < ROUNDS; round++) {
-    await calm([...members, ...fronts]);
-    rounds.push(await secondsOf(() => work(round)));
+    await Promise.all([calm([...members, ...fronts], CALM_SECONDS), sleep(pause)]);
+    try {
+      rounds.push(await secondsOf(() => work(round)));
+      console.log(`  round ${round + 1}: ${rounds.at(-1)?.toFixed(1)} s`);
+    } catch (error) {
+      console.log(`  round ${round + 1} has failed: ${String(error)}`);
+      process.exitCode = 1;
+    }
   }
-  const { median = 0, least = 0, most = 0 } = summarize(rounds) ?? {};
-  console.log(`${title}: ${median.toFixed(1)} s (${least.toFixed(1)} to ${most.toFixed(1)})`);
+  console.log(`${title}, in s: ${cell(summarize(rounds))}`);
+}
+
+/** @param {string} title @param {string} pattern @param {number} count the imitations that it matches */
+function measureRequest(title, pattern, count) {
+  const delivered = async () => (await devices.counts())["requests"] ?? 0;
+  return measure(title, async (round) => {
+    const before = await delivered();
+    await office("request", pattern, "valve", "close", "--no-wait", `--id=to-${count}-${round}`);
+    await until("all have the request", 300, async () => (await delivered()) >= before + count);
+  });
+}
+
+/** Each scrape comes after `serve` has stopped reusing the last list. @param {string} title */
+async function measureScrape(title) {
+  const port = await freePort();
+  const serving = office("serve", `--port=${port}`);
+  const { child } = serving;
+  const end = () => child.kill();
+  process.on("exit", end);
+  const url = `http://127.0.0.1:${port}`;
+  await until("serve listens", 60, () =>
+    fetch(`${url}/ui/`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
+  const scrape = async () => {
+    const text = await (await fetch(`${url}/metrics`)).text();
+    const series = text.split("\n").filter((line) => line.startsWith("frond_")).length;
+    console.log(`  ${series} series in ${short(text.length / 1e6)} MB`);
+    if (!/^frond_fleet_complete 1$/m.test(text)) throw new Error("the metrics are incomplete");
+  };
+  await measure(title, scrape, SERVE_REUSE);
+  console.log(`Peak MB of serve: ${short(memory(Number(child.pid)).peakBytes / 1e6)}`);
+  end();
+  await serving;
 }
 
 /** @param {string} when */
@@ -63,7 +111,7 @@ async function startRealDevice() {
     .replace(/^(?:http|mqtt)\b.*/gm, "");
   await startServer(side, config, { port, dir: folder });
   const program = await connect({ port });
-  return program.subscribe("valve", { callback: (_, request) => void request.respond("closed") });
+  program.subscribe("valve", { callback: (_, request) => void request.respond("closed") });
 }
 
 console.log(`Frond ${side.version}; ${machine()}; medians of ${ROUNDS} rounds`);
@@ -73,7 +121,7 @@ await fleet("issue", "acme", "--names=pump");
 const shape = { ...FULL, backlog: 1 };
 const devices = await imitatedDevices({ imitation, dir, names, leafPort }, shape, cluster.fronts);
 await devices.comeBack();
-const valve = await startRealDevice();
+await startRealDevice();
 showMemory(`with ${linked} linked devices`);
 
 const parts = [];
@@ -97,14 +145,20 @@ await measure("The list", async () => {
 await measure("A request to one device, until its answer", () =>
   office("request", "real", "valve", "close"),
 );
-await measure("A request to all, until each linked device has it", async (round) => {
-  await office("request", "*", "valve", "close", "--no-wait", `--id=all-${round}`);
-  const isDelivered = async () =>
-    valve.getReceived() > ROUNDS + round &&
-    Number((await devices.counts())["requests"]) >= linked * (round + 1);
-  while (!(await isDelivered())) await sleep(250);
-});
+await measureRequest(
+  "A request to a tenth of the linked devices, until each has it",
+  "pump-*0",
+  Math.ceil(linked / 10),
+);
+await measureScrape("A scrape of serve");
+// Once device.conf has changed, `issue` also reads all statuses.
+const conf = join(dir, "acme/device.conf");
+writeFileSync(conf, readFileSync(conf, "utf8").replace("linger: 1s", "linger: 2s"));
+await measure("Issuing one device", (round) => fleet("issue", "acme", `new-${round}`));
+await measureRequest("A request to all, until each linked device has it", "*", linked);
+showMemory("after the requests");
+await measureScrape("A scrape while the sleeping devices' requests wait");
 showMemory("at the end");
 await devices.stop();
 await stop();
-process.exit(0);
+process.exit();

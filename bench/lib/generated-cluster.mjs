@@ -54,7 +54,11 @@ export async function startCluster({ side, dir, fronts, port, monitorPort }, sto
       all.push({ host, ...(await startServer(kind, moved, { host, port, dir: copy })) });
     }
     for (const { host } of all)
-      while (!(await fetch(`http://${host}:${monitorPort}/healthz`)).ok) await sleep(500);
+      await until(
+        `${host} is healthy`,
+        120,
+        async () => (await fetch(`http://${host}:${monitorPort}/healthz`)).ok,
+      );
     await calm(all);
     return { members: all.slice(0, MEMBERS.length), fronts: all.slice(MEMBERS.length), stop };
   } catch (error) {
@@ -63,14 +67,23 @@ export async function startCluster({ side, dir, fronts, port, monitorPort }, sto
   }
 }
 
+/** @param {string} what @param {number} seconds @param {() => Promise<boolean>} isDone */
+export async function until(what, seconds, isDone) {
+  const deadline = performance.now() + 1000 * seconds;
+  while (!(await isDone())) {
+    if (performance.now() > deadline) throw new Error(`waited ${seconds} s in vain until ${what}`);
+    await sleep(250);
+  }
+}
+
 /** @param {{ pid: number }[]} machines */
 export const cpuSecondsOf = (machines) =>
   machines.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
 
-/** Waits for a second in which the machines have little to do, but at most a minute. @param {{ pid: number }[]} machines */
-export async function calm(machines) {
+/** Waits for a second in which the machines have little to do, but at most `seconds`. @param {{ pid: number }[]} machines */
+export async function calm(machines, seconds = 60) {
   for (
-    let left = 60, before = -Infinity;
+    let left = seconds, before = -Infinity;
     left > 0 && cpuSecondsOf(machines) - before > CALM;
     left--
   ) {

@@ -65,6 +65,9 @@ export function memory(pid) {
   }
 }
 
+/** Its open files and sockets. @param {number} pid */
+export const openFiles = (pid) => readdirSync(`/proc/${pid}/fd`).length;
+
 /** Returns a function that reports the share of CPU time withheld by the hypervisor since this call. */
 export function stealMeter() {
   const began = machineTicks();

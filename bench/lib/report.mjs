@@ -75,7 +75,7 @@ export function short(value) {
  * @param {Summary | null} summary
  * @returns {string} the median and, in brackets, the least and the most
  */
-function cell(summary) {
+export function cell(summary) {
   if (summary === null) return "-";
   return `${short(summary.median)} (${short(summary.least)}-${short(summary.most)})`;
 }

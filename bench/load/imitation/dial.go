@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand/v2"
 	"net"
 	"regexp"
 	"slices"
@@ -37,9 +36,11 @@ type ping struct {
 
 // One connection: an attempt, and later the link.
 type link struct {
+	to                           *address
 	stage                        int
 	began, heardAt, due, step    float64
 	isOverdue, isKept, isClosed  bool
+	wasRetraced                  bool
 	raw                          *delayed
 	secure                       *tls.Conn
 	out                          []byte
@@ -52,8 +53,10 @@ type link struct {
 	pingAt, statusAt, statusDue  float64
 	awaitsReceipt, toldOfBacklog bool
 	// The spool. "probe" and "batch" wait for the stream, and "single" is final.
-	phase                           string
-	cursor, read                    int
+	phase        string
+	cursor, read int
+	// The single readings whose answers have overtaken an earlier one.
+	early                           map[int]bool
 	batchID, batchFirst, batchCount int
 	isBatchClosed                   bool
 	failuresLeft, probeAt, ackDue   float64
@@ -61,42 +64,37 @@ type link struct {
 
 type device struct {
 	sync.Mutex
-	name, id, jwt, spoolID     string
-	key                        ed25519.PrivateKey
-	tls                        *tls.Config
-	source                     net.IP
-	dialFactor, stepFactor     float64
-	failures                   int
-	dueAt, replaceAt, oldestAt float64
-	pending                    []*link
-	current                    *link
-	made, confirmed            int
-	isRefused                  bool
+	name, id, jwt, spoolID                    string
+	key                                       ed25519.PrivateKey
+	source                                    net.IP
+	addresses                                 []*address
+	turns                                     int
+	notBefore, replaceAt, oldestAt, readingAt float64
+	pending                                   []*link
+	current                                   *link
+	// Lost links have left the readings up to `inDoubt` unconfirmed.
+	made, confirmed, inDoubt int
+	longestPing              float64
+	isRefused                bool
 }
 
 func answerTime() float64 { return 3 * float64(max(job.Rtt, 1)) }
 
 // The time for bytes at the rate that a handshake suggests.
 func timeFor(size float64) float64 { return size / max(0.3, 500/float64(max(job.Rtt, 1))) }
-func (d *device) stepTime(base float64) float64 {
-	return min(60000, (base+answerTime()+timeFor(3000))*d.stepFactor)
+func (a *address) stepTime(base float64) float64 {
+	return min(60000, (base+answerTime()+timeFor(3000))*a.stepFactor)
 }
 
 func (d *device) close(l *link) {
 	l.isClosed = true
 	d.pending = slices.DeleteFunc(d.pending, func(one *link) bool { return one == l })
 	if d.current == l {
-		d.current = nil
+		d.current, d.inDoubt = nil, max(d.inDoubt, l.cursor)
 	}
 	if l.raw != nil {
 		after(float64(job.Rtt)+1, func() { l.raw.Conn.Close() })
 	}
-}
-
-func (d *device) failed(l *link, longest float64) {
-	d.failures++
-	jitter := min(1000*math.Pow(2, float64(max(0, d.failures-4))), max(1000, longest-(now()-l.began)-1000))
-	d.dueAt = now() + 1000 + rand.Float64()*jitter
 }
 
 func (d *device) isSuspect(t float64) bool {
@@ -111,15 +109,18 @@ func (d *device) check(t float64) {
 			continue
 		}
 		count("timeouts", 1)
-		d.stepFactor = min(d.stepFactor, 16) * 4
-		d.failed(l, 8000)
-		hasKept := slices.ContainsFunc(d.pending, func(o *link) bool { return o != l && o.isKept && (o.stage >= answered) == (l.stage >= answered) })
+		l.to.stepFactor = min(l.to.stepFactor, 16) * 4
+		hasKept := slices.ContainsFunc(d.pending, func(o *link) bool {
+			return o != l && o.to == l.to && o.isKept && (o.stage >= answered) == (l.stage >= answered)
+		})
 		if hasKept || d.current != nil || t >= l.began+300000 {
 			d.close(l)
 		} else {
 			l.isOverdue, l.isKept, l.due = true, true, l.began+300000
 		}
+		d.failed(l, 8000)
 	}
+	d.read(t)
 	if d.current != nil {
 		d.checkLink(d.current, t)
 		if !d.isSuspect(t) {
@@ -128,29 +129,22 @@ func (d *device) check(t float64) {
 			return
 		}
 	}
-	due := max(d.dueAt, d.replaceAt)
+	to := d.choose(t)
+	if to == nil {
+		return
+	}
 	var stalled []*link
 	for _, l := range d.pending {
-		quiet := []float64{1000 + answerTime(), 1000 + answerTime() + timeFor(500), 10000, math.Inf(1)}[l.stage]
-		if d.current != nil && l.stage != dialling {
-			quiet = max(quiet, 30000)
+		if l.to == to && !l.isOverdue && l.stage < answered {
+			stalled = append(stalled, l)
 		}
-		if !l.isOverdue {
-			due = max(due, l.heardAt+quiet+1000)
-			if l.stage < answered {
-				stalled = append(stalled, l)
-			}
-		}
-	}
-	if t < due {
-		return
 	}
 	for i := 1; i < len(stalled)-1; i++ {
 		d.close(stalled[i])
 	}
-	l := &link{began: t, heardAt: t, delay: math.Inf(1)}
+	l := &link{to: to, began: t, heardAt: t, delay: math.Inf(1)}
 	d.pending = append(d.pending, l)
-	go d.run(l, clamp(max(1000, answerTime())*d.dialFactor, 1000, 10000))
+	go d.run(l, clamp(max(1000, answerTime())*to.dialFactor, 1000, 10000))
 }
 
 func (d *device) cancel(is func(*link) bool) {
@@ -179,12 +173,13 @@ func (d *device) enter(l *link, stage int, base float64) bool {
 		}
 	}
 	if stage >= answered {
+		l.to.hasAnswered = true
 		d.cancel(func(o *link) bool { return o != l && (stage == loggingIn || o.stage < answered) })
 	}
 	if l.stage == answered {
 		l.delay = min(l.delay, t-l.heardAt+float64(job.Rtt), t-l.due+l.step)
 	}
-	l.stage, l.isOverdue, l.heardAt, l.step = stage, false, t, d.stepTime(base)
+	l.stage, l.isOverdue, l.heardAt, l.step = stage, false, t, l.to.stepTime(base)
 	l.due = t + l.step
 	return true
 }
@@ -193,10 +188,10 @@ func (d *device) run(l *link, timeout float64) {
 	count("dials", 1)
 	time.Sleep(span(float64(job.Rtt)))
 	dialer := net.Dialer{Timeout: span(timeout - float64(job.Rtt)), LocalAddr: &net.TCPAddr{IP: d.source}, KeepAlive: -1}
-	socket, err := dialer.Dial("tcp", fmt.Sprintf("%s:%d", job.Host, job.Port))
+	socket, err := dialer.Dial("tcp", fmt.Sprintf("%s:%d", l.to.host, job.Port))
 	if err == nil {
 		d.Lock()
-		d.dialFactor = 1
+		l.to.dialFactor = 1
 		l.raw = &delayed{Conn: socket, onInput: func() {
 			d.Lock()
 			if l.heardAt = now(); !l.isOverdue {
@@ -222,10 +217,13 @@ func (d *device) run(l *link, timeout float64) {
 		d.failed(l, 13000)
 	case l.stage == linked:
 		count("linksLost", 1)
-		d.failures, d.dueAt = 0, now()+1000
+		d.notBefore = now() + 1000
+		for _, a := range d.addresses {
+			a.failures, a.dueAt = 0, 0
+		}
 	case errors.As(err, &problem) && problem.Timeout():
 		count("dialTimeouts", 1)
-		d.dialFactor = min(d.dialFactor, 16) * 4
+		l.to.dialFactor = min(l.to.dialFactor, 16) * 4
 		d.failed(l, 8000)
 	case l.stage == dialling:
 		d.failed(l, 8000)
@@ -244,7 +242,7 @@ func (d *device) talk(l *link) error {
 	if _, err := bufio.NewReaderSize(l.raw, 1024).ReadString('\n'); err != nil || !d.enter(l, answered, 1000) {
 		return err
 	}
-	l.secure = tls.Client(l.raw, d.tls)
+	l.secure = tls.Client(l.raw, l.to.tls)
 	if err := l.secure.Handshake(); err != nil || !d.enter(l, answered, 1000) {
 		return err
 	}

@@ -92,6 +92,29 @@ func (d *device) confirm(l *link, upTo int) {
 	}
 }
 
+// A stream answers a repeat at once, and a new reading only when it has stored it.
+func (d *device) confirmOne(l *link, seq int) {
+	if seq > d.confirmed {
+		l.early[seq] = true
+	}
+	for l.early[d.confirmed+1] {
+		delete(l.early, d.confirmed+1)
+		d.confirm(l, d.confirmed+1)
+	}
+}
+
+// Makes the live readings that are due.
+func (d *device) read(t float64) {
+	for ; d.readingAt > 0 && t >= d.readingAt; d.readingAt += job.Interval * (0.9 + 0.2*rand.Float64()) {
+		if d.confirmed == d.made {
+			d.oldestAt = t
+		}
+		if d.made++; d.current != nil {
+			d.pump(d.current)
+		}
+	}
+}
+
 // The wait begins when a PONG shows that the hub has read what it must answer.
 func (d *device) awaitAnswer(l *link) {
 	isDue := l.read > d.confirmed
@@ -112,6 +135,7 @@ func (d *device) ponged(l *link) {
 		return
 	}
 	took := max(t-p.at, 0.01)
+	d.longestPing = max(d.longestPing, took)
 	if sample := float64(p.flight) / took; l.isLimited || sample > l.rate {
 		l.rate = sample
 	}
@@ -151,7 +175,10 @@ func (d *device) receive(l *link, text string, words []string, body []byte) {
 			d.close(d.current)
 		}
 		d.cancel(func(o *link) bool { return o != l })
-		d.pending, d.current, d.stepFactor, d.isRefused = nil, l, 1, false
+		d.pending, d.current, l.to.stepFactor, d.isRefused = nil, l, 1, false
+		if l.early = map[int]bool{}; l.to.linkedAt == 0 {
+			l.to.linkedAt = time.Now().UnixMilli()
+		}
 		l.stage, l.window, l.failuresLeft, l.cursor, l.read = linked, 4096, 5, d.confirmed, d.confirmed
 		l.delay = max(l.delay, float64(job.Rtt))
 		l.inbox, l.receiptToken = token(10), token(6)
@@ -174,8 +201,8 @@ func (d *device) receive(l *link, text string, words []string, body []byte) {
 		n, _ := strconv.Atoi(id)
 		code := numberAfter(body, "err_code")
 		switch {
-		case !isBatch && code == 0 && n == d.confirmed+1:
-			d.confirm(l, n)
+		case !isBatch && code == 0:
+			d.confirmOne(l, n)
 		case !isBatch || n != l.batchID || l.phase != map[bool]string{true: "batch", false: "probe"}[id[0] == '0']:
 		case code != 0:
 			count("refused", 1)
@@ -199,10 +226,19 @@ func (d *device) receive(l *link, text string, words []string, body []byte) {
 	}
 }
 
+// The readings that a lost link has left unconfirmed go one by one, before the probe.
+func (d *device) wantsProbe(l *link) bool {
+	return l.phase == "" && l.cursor >= d.inDoubt && d.made-l.cursor >= 32
+}
+
+func (d *device) mustWait(l *link) bool {
+	return l.phase == "probe" || (l.phase == "batch" && l.isBatchClosed) || (d.wantsProbe(l) && d.confirmed < l.cursor)
+}
+
 // Sends what the window allows, in blocks of a quarter of it.
 func (d *device) pump(l *link) {
 	for l.stage == linked && l.hasInterest && l.cursor < d.made && l.probeAt == 0 {
-		if l.phase == "probe" || (l.phase == "batch" && l.isBatchClosed) {
+		if d.mustWait(l) {
 			break
 		}
 		isLate := len(l.pings) > 0 && now()-l.pings[0].at > l.delay+max(1000, l.delay)
@@ -211,13 +247,13 @@ func (d *device) pump(l *link) {
 			l.flush(len(l.pings) == 0)
 			break
 		}
-		for room := max(1024, l.window/4) / 24; room > 0 && len(l.out) < 48000 && l.cursor < d.made && l.phase != "probe" && !(l.phase == "batch" && l.isBatchClosed); room-- {
+		for room := max(1024, l.window/4) / 24; room > 0 && len(l.out) < 48000 && l.cursor < d.made && !d.mustWait(l); room-- {
 			seq, left := l.cursor+1, d.made-l.cursor
 			reply := strconv.Itoa(seq)
 			if l.phase == "proven" && left > 1 {
 				l.phase, l.batchID, l.batchFirst, l.batchCount, l.isBatchClosed = "batch", seq, l.cursor, 0, false
 			}
-			if l.phase == "" && left >= 32 {
+			if d.wantsProbe(l) {
 				l.phase, l.batchID, l.batchFirst, l.batchCount = "probe", seq, l.cursor, 1
 				reply = fmt.Sprintf("%d-%s.1.fail.1.2.$FI", seq, l.inbox)
 			} else if l.phase == "batch" {

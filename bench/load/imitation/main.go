@@ -1,10 +1,11 @@
-// Light imitations of a generated fleet's devices, which return to their hub with a backlog. They log in with the
-// archives of `frond fleet issue`. This is Go because 10,000 of them must fit on one core beside the hub's.
+// Light imitations of a generated fleet's devices, which return to their hub with a backlog, or send live readings. They
+// log in with the archives of `frond fleet issue`. This is Go because 10,000 of them must fit on one core beside the hub's.
 //
 // They send what a device of Frond 0.11.0 sends: TLS, S2, the JWT login, interest, statuses, and a probe and a fast
-// batch within a send window. They also keep its times: the pauses between attempts, the handshake timeouts, the wait
-// for acknowledgements, and the replacement of a silent link. They have no disk, they acknowledge a request without
-// answering it, and their retry of single readings is simpler. Each dials from a loopback address of its own.
+// batch within a send window. They also keep its times: the pauses between attempts at each address, the handshake
+// timeouts, the wait for acknowledgements, and the replacement of a silent link. They have no disk and no `linger`, they
+// acknowledge a request without answering it, and their retry of single readings is simpler. Each dials from a loopback
+// address of its own.
 package main
 
 import (
@@ -18,6 +19,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"net"
@@ -29,10 +31,14 @@ import (
 )
 
 var job struct {
-	Dir, Host                    string
+	Dir string
+	// Each device knows all of these.
+	Hosts                        []string
 	Port, From, To, Rtt, Backlog int
 	// The first dials are spread over this time.
 	Spread float64
+	// The time between a device's live readings.
+	Interval float64
 }
 var (
 	began     = time.Now()
@@ -56,8 +62,12 @@ func token(n int) string {
 }
 
 func load(i int) *device {
-	d := &device{name: fmt.Sprint("pump-", i), id: "N" + token(55), spoolID: token(10), dialFactor: 1, stepFactor: 1, source: net.IPv4(127, byte(1+i/62500), byte(i/250%250), byte(1+i%250))}
-	d.tls = &tls.Config{ServerName: "localhost", RootCAs: roots, ClientSessionCache: tls.NewLRUClientSessionCache(1), DynamicRecordSizingDisabled: true}
+	d := &device{name: fmt.Sprint("pump-", i), id: "N" + token(55), spoolID: token(10), source: net.IPv4(127, byte(1+i/62500), byte(i/250%250), byte(1+i%250))}
+	// A real device shuffles its addresses. This order gives each the same share in every round.
+	for n := range job.Hosts {
+		secure := &tls.Config{ServerName: "localhost", RootCAs: roots, ClientSessionCache: tls.NewLRUClientSessionCache(1), DynamicRecordSizingDisabled: true}
+		d.addresses = append(d.addresses, &address{host: job.Hosts[(i+n)%len(job.Hosts)], tls: secure, dialFactor: 1, stepFactor: 1})
+	}
 	archive, err := os.ReadFile(job.Dir + "/acme/devices/" + d.name + ".tar")
 	if err != nil {
 		panic(err)
@@ -92,20 +102,50 @@ func tick(devices []*device) {
 	}
 }
 
-func report(devices []*device) {
-	waiting := 0
+func each(devices []*device, visit func(*device)) {
 	for _, d := range devices {
 		d.Lock()
-		waiting += d.made - d.confirmed
+		visit(d)
 		d.Unlock()
 	}
-	countLock.Lock()
-	defer countLock.Unlock()
-	counts["waiting"] = waiting
-	json.NewEncoder(os.Stdout).Encode(counts)
 }
 
-// Answers each line of input with its counters, and ends with its input. The line "return" starts the return.
+func counters(devices []*device) map[string]int {
+	countLock.Lock()
+	all := maps.Clone(counts)
+	countLock.Unlock()
+	each(devices, func(d *device) {
+		all["made"] += d.made
+		all["waiting"] += d.made - d.confirmed
+		if d.current != nil {
+			all["at "+d.current.to.host]++
+		}
+	})
+	return all
+}
+
+// For each device, the longest wait for a PONG, and by host the date of its first link.
+func histories(devices []*device) (all []map[string]any) {
+	each(devices, func(d *device) {
+		linkedAt := map[string]int64{}
+		for _, a := range d.addresses {
+			linkedAt[a.host] = a.linkedAt
+		}
+		all = append(all, map[string]any{"linkedAt": linkedAt, "longestPing": d.longestPing})
+	})
+	return
+}
+
+// After a long outage, a device's pauses are random, and up to the spread.
+func comeBack(d *device) {
+	pause := job.Spread * (1 + 7*math.Sqrt(rand.Float64())) / 8
+	d.made, d.oldestAt, d.notBefore = job.Backlog, now(), now()+rand.Float64()*pause
+	for _, a := range d.addresses {
+		a.failures = 10
+	}
+}
+
+// Follows each line of input, answers it with a line of JSON, and ends with its input.
 func main() {
 	debug.SetGCPercent(200)
 	if err := json.Unmarshal([]byte(os.Args[1]), &job); err != nil {
@@ -115,15 +155,20 @@ func main() {
 	for i := job.From; i < job.To; i++ {
 		devices = append(devices, load(i))
 	}
-	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); report(devices) {
-		if orders.Text() != "return" {
+	answers := json.NewEncoder(os.Stdout)
+	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); {
+		switch orders.Text() {
+		case "histories":
+			answers.Encode(histories(devices))
 			continue
+		case "return":
+			each(devices, comeBack)
+			go tick(devices)
+		case "keepReading":
+			each(devices, func(d *device) { d.readingAt = now() + job.Interval*rand.Float64() })
+		case "stopReading":
+			each(devices, func(d *device) { d.readingAt = 0 })
 		}
-		for _, d := range devices {
-			// After a long outage, a device's pauses are random, and up to the spread.
-			pause := job.Spread * (1 + 7*math.Sqrt(rand.Float64())) / 8
-			d.made, d.oldestAt, d.failures, d.dueAt = job.Backlog, now(), 10, now()+rand.Float64()*pause
-		}
-		go tick(devices)
+		answers.Encode(counters(devices))
 	}
 }

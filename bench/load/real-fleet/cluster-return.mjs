@@ -1,8 +1,9 @@
 /** Brings imitated devices back to a cluster, through its fronts if it has any, and measures both kinds of servers. */
 import { cpuSecondsOf } from "../../lib/generated-cluster.mjs";
 import { memory } from "../../lib/processes.mjs";
+import { imitatedDevices } from "./imitations.mjs";
 import { connectOffice } from "./phases.mjs";
-import { checkReadings, FULL, imitatedDevices, QUICK } from "./return.mjs";
+import { checkReadings, FULL, QUICK } from "./return.mjs";
 
 /**
  * @typedef {{ host: string, pid: number }} Machine

@@ -8,26 +8,28 @@ import { FaultProxy } from "../../../dist/src/testing/index.js";
 
 /**
  * @typedef {Awaited<ReturnType<typeof startServer>>} Device
- * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number, isAway?: boolean }} Share
+ * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number, isAway?: boolean, hosts?: string[] }} Share
+ *   `hosts`: each device knows all of these, and each has its own proxy
  * @typedef {typeof STEPS} Steps
  */
 
 /** @type {Device[]} */
 const devices = [];
-/** @type {FaultProxy} */
-let proxy;
+/** By host. @type {Map<string, FaultProxy>} */
+const proxies = new Map();
 const steady = { isOn: false, readings: 0 };
 
 /** The devices share a machine, so they open no ports. @param {Share} share @param {string} name */
-async function startDevice({ dir, leafPort }, name) {
+async function startDevice({ dir }, name) {
   const { files } = await readArchive(join(dir, "acme/devices", `${name}.tar`));
+  const urls = JSON.stringify([...proxies.values()].map(({ port }) => `tls://localhost:${port}`));
   for (const [file, text] of Object.entries(files)) {
     const path = join(dir, name, file);
     mkdirSync(dirname(path), { recursive: true });
     const local = text
       .replaceAll(/^(listen|http|mqtt)\b.*/gm, "")
       .replace('store_dir: "data"', `store_dir: ${JSON.stringify(join(dir, name, "data"))}`)
-      .replace(`:${leafPort}"]`, `:${proxy.port}"], ignore_discovered_servers: true`);
+      .replace(/urls: .*/, `urls: ${urls}, ignore_discovered_servers: true`);
     writeFileSync(path, local);
   }
   // In a shared state folder, each start would read the records of all other devices.
@@ -65,21 +67,23 @@ async function keepReading(device, ms) {
   }
 }
 
+/** @template T @param {Iterable<T>} all @param {(one: T) => number} valueOf */
+const sum = (all, valueOf) => [...all].reduce((total, one) => total + valueOf(one), 0);
+
 const STEPS = {
   /** @param {Share} share */
   async start(share) {
-    proxy = await FaultProxy.start({
-      port: share.leafPort,
-      delay: share.roundTrip / 2,
-      passGossip: true,
-    });
-    proxy.refuse(share.isAway === true);
+    const line = { port: share.leafPort, delay: share.roundTrip / 2, passGossip: true };
+    for (const host of share.hosts ?? ["127.0.0.1"])
+      proxies.set(host, await FaultProxy.start({ ...line, host }));
+    for (const proxy of proxies.values()) proxy.refuse(share.isAway === true);
     for (const name of share.names) devices.push(await startDevice(share, name));
     if (share.isAway) return;
     await Promise.all(devices.map(linked));
-    if (proxy.open < devices.length) throw new Error("some devices have bypassed the proxy");
+    if (sum(proxies.values(), ({ open }) => open) < devices.length)
+      throw new Error("some devices have bypassed the proxy");
   },
-  bytesDown: () => proxy.bytesDown,
+  bytesDown: () => sum(proxies.values(), ({ bytesDown }) => bytesDown),
   /** @param {{ ms: number, count: number }} pace */
   reconnect: ({ ms, count }) => inTurn(ms, reconnect, devices.slice(0, count)),
   /** Each device publishes one reading. @param {number} ms */
@@ -110,7 +114,7 @@ const STEPS = {
       for (let i = 0; i < backlog; i++) publish(device, i % subjects);
       await device.flush();
     }
-    proxy.refuse(false);
+    for (const proxy of proxies.values()) proxy.refuse(false);
   },
   /** @param {number} ms */
   comeBack: (ms) =>
@@ -118,6 +122,22 @@ const STEPS = {
       setLink(device, "enable");
       return linked(device);
     }),
+  /** Like `comeBack`, but it does not wait for the links. @param {number} ms */
+  setOut: (ms) => void inTurn(ms, (device) => setLink(device, "enable")),
+  /** The host's server has ended, so its address must refuse connections. @param {string} host */
+  lose: (host) => proxies.get(host)?.close(),
+  /** For each device, since when it has a link to this host, or 0. @param {string} host */
+  linkedAt: (host) =>
+    devices
+      .flatMap(({ remotes }) => remotes.list())
+      .map(({ state, url, since }) =>
+        state === "up" && url.endsWith(`:${proxies.get(host)?.port}`) ? since : 0,
+      ),
+  waiting: () =>
+    sum(
+      devices.flatMap(({ spools }) => spools),
+      ({ msgs }) => msgs,
+    ),
   drain: () => inTurn(0, (device) => device.drainSpools()),
 };
 

@@ -45,7 +45,7 @@ export async function step(children, name, argument) {
   return answers.reduce((sum, [answer]) => sum + Number(answer), 0);
 }
 
-/** @param {Job} job @param {Pick<typeof FULL, "processes" | "movers" | "roundTrip">} shape */
+/** @param {Omit<Job, "pid" | "isQuick">} job @param {Pick<typeof FULL, "processes" | "movers" | "roundTrip">} shape */
 export function startDevices(job, { processes, movers, roundTrip }) {
   const others = Array.from({ length: processes }, (_, n) =>
     job.names.slice(movers).filter((_name, i) => i % processes === n),

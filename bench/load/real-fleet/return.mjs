@@ -1,9 +1,8 @@
 /** Brings imitated or real devices back to a hub that has just started, and measures the hub. */
-import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { exactCpuSeconds, memory } from "../../lib/processes.mjs";
+import { imitatedDevices } from "./imitations.mjs";
 import { startDevices, step, streamState } from "./phases.mjs";
 
 /**
@@ -16,55 +15,7 @@ export const FULL = { roundTrip: 120, backlog: 300, spread: 8000, settle: 60_000
 export const QUICK = { roundTrip: 0, backlog: 100, spread: 0, settle: 0 };
 /** The imitation has the same number. */
 const SUBJECTS = 20;
-/** A device has up to three connections, and a process may have few files. */
-const DEVICES_A_PROCESS = 5000;
 const POLL_MS = 250;
-
-/**
- * Each host gets an equal share of the devices.
- * @param {Pick<Job, "imitation" | "dir" | "names" | "leafPort">} job @param {typeof FULL} shape
- * @returns {Promise<Devices & { counts: () => Promise<Record<string, number>> }>}
- */
-export async function imitatedDevices(
-  { imitation, dir, names, leafPort },
-  { roundTrip, backlog, spread },
-  hosts = ["127.0.0.1"],
-) {
-  const length = hosts.length * Math.ceil(names.length / hosts.length / DEVICES_A_PROCESS);
-  const children = Array.from({ length }, (_, i) => {
-    const [from, to] = [i, i + 1].map((n) => Math.round((n * names.length) / length));
-    const host = hosts[i % hosts.length];
-    const share = { dir, host, port: leafPort, from, to, rtt: roundTrip, backlog, spread };
-    const child = spawn(imitation, [JSON.stringify(share)], { stdio: ["pipe", "pipe", "inherit"] });
-    return { child, lines: createInterface({ input: child.stdout })[Symbol.asyncIterator]() };
-  });
-  /** Returns the sums of the counters. @param {"count" | "return"} order */
-  const tell = async (order) => {
-    /** @type {Record<string, number>} */
-    const sums = { refused: 0, repeated: 0 };
-    for (const { child } of children) child.stdin.write(`${order}\n`);
-    for (const { lines } of children) {
-      const { done, value } = await lines.next();
-      if (done) throw new Error("a process of imitations has ended");
-      for (const [name, count] of Object.entries(JSON.parse(value)))
-        sums[name] = (sums[name] ?? 0) + Number(count);
-    }
-    return sums;
-  };
-  await tell("count");
-  return {
-    counts: () => tell("count"),
-    async comeBack() {
-      let counts = await tell("return");
-      while (counts["waiting"] !== 0) counts = await sleep(POLL_MS).then(() => tell("count"));
-      return counts;
-    },
-    stop() {
-      for (const { child } of children) child.stdin.end();
-      return Promise.all(children.map(({ child }) => once(child, "exit")));
-    },
-  };
-}
 
 /** @param {Job} job @param {typeof FULL} shape @returns {Promise<Devices>} */
 async function realDevices(job, { roundTrip, backlog, spread }) {
