@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { frontConfig, FrontSite } from "./front-site.ts";
 import { MINUTE, SECOND } from "./site.ts";
-import { run, runUntil } from "./virtual-time.ts";
+import { clock, run, runUntil } from "./virtual-time.ts";
 
 const { Client } = await import("./client.ts");
 
@@ -25,6 +25,7 @@ async function backlogSite(t: TestContext, count: number, config = frontConfig("
   const queuedAt: number[] = [];
   return {
     site,
+    member,
     devices,
     arrived,
     live,
@@ -115,6 +116,79 @@ test("a fast stream that answers one message in 500 is not slowed to the smalles
   fleet.send(0, 40_000);
   await fleet.work(MINUTE, () => fleet.stream.done === 40_000);
   ok(fleet.stream.now < 1.5 * SECOND, `${fleet.stream.now} ms`);
+});
+
+test("a very fast stream that then stops has at most 10,000 messages and a turn in its queue", async (t) => {
+  const fleet = await backlogSite(t, 1);
+  fleet.stream.rate = 1_000_000;
+  fleet.send(0, 40_000);
+  await fleet.work(MINUTE, () => fleet.stream.done > 5000);
+  // After a second of silence, the front would let more pass.
+  await run(0.9 * SECOND);
+  const queued = fleet.arrived.messages.length - fleet.stream.done;
+  ok(queued > 5000 && queued <= 10_250, `${queued}`);
+  equal(fleet.paused(), 1);
+});
+
+test("the answer to a batch's first message, which precedes its storing, lets no more pass", async (t) => {
+  const fleet = await backlogSite(t, 2);
+  fleet.send(0, 900);
+  await run(STEP);
+  fleet.send(1, 5000);
+  await run(STEP);
+  const passed = fleet.arrived.messages.length;
+  const answer = async (isChosen: (reply: string) => boolean): Promise<number> => {
+    for (const { body } of fleet.arrived.messages)
+      if (isChosen(body)) fleet.member.publish(body, "");
+    await run(STEP);
+    return fleet.arrived.messages.length;
+  };
+  equal(await answer((reply) => reply.endsWith(".1.0.$FI")), passed);
+  equal(fleet.answers[1]?.messages.length, 1);
+  ok((await answer((reply) => reply.endsWith(".900.1.$FI"))) > passed);
+});
+
+test("turns shrink when 1,000 links wait, so that a round has about 100,000 messages", async (t) => {
+  const fleet = await backlogSite(t, 0);
+  const links = await fleet.site.bareLinks(1000, "x");
+  for (const [i, write] of links.entries())
+    write(
+      upTo(300)
+        .map((n) => `LMSG backlog.${i} ${i}.${n}.1.$FI 0\r\n\r\n`)
+        .join(""),
+    );
+  await run(2 * SECOND);
+  ok(Number(fleet.paused()) > 990, `${fleet.paused()}`);
+  // No answer comes, so the front lets some links have their turn each second.
+  const before = fleet.arrived.messages.length;
+  await run(5 * SECOND);
+  const turns = new Map<string, number>();
+  for (const { subject } of fleet.arrived.messages.slice(before))
+    turns.set(subject, (turns.get(subject) ?? 0) + 1);
+  const sizes = [...turns.values()];
+  ok(sizes.length > 10 && sizes.every((size) => size >= 95 && size <= 105), sizes.join());
+});
+
+test("a front slows its TLS handshakes only while many links are paused", async (t) => {
+  const fleet = await backlogSite(t, 40);
+  const { handshakes } = fleet.site.server("x").unauthenticated;
+  const timeOfHandshakes = async (): Promise<number> => {
+    const start = clock.now;
+    let left = 20;
+    for (let i = left; i > 0; i--) handshakes.add(() => left--);
+    ok(await runUntil(() => left === 0, MINUTE));
+    return clock.now - start;
+  };
+  for (let i = 0; i < 10; i++) fleet.send(i, 1500);
+  await run(STEP);
+  equal(fleet.paused(), 10);
+  ok((await timeOfHandshakes()) < 1);
+  for (let i = 10; i < 40; i++) fleet.send(i, 500);
+  await run(STEP);
+  equal(fleet.paused(), 40);
+  ok((await timeOfHandshakes()) >= SECOND);
+  await fleet.work(MINUTE, () => fleet.stream.done === 30_000);
+  ok((await timeOfHandshakes()) < 1);
 });
 
 test("without any answer, batches still pass slowly, and their links stay up", async (t) => {

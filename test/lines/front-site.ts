@@ -107,12 +107,25 @@ export class FrontSite {
   }
 
   /** Opens a connection that never logs in. */
-  dialLeafPort(front: string): Promise<unknown> {
+  dialLeafPort(front: string): ReturnType<typeof connectOver> {
     return connectOver(
       this.line("stranger", front),
       SECOND,
       this.#accepts.get(portOf(LEAF, front)),
     );
+  }
+
+  /** Opens leaf links without servers behind them, which is cheap. Each function writes to one. */
+  async bareLinks(count: number, front: string): Promise<((text: string) => void)[]> {
+    const dials = Promise.all(Array.from({ length: count }, () => this.dialLeafPort(front)));
+    await run(SECOND);
+    const writers = (await dials).map(({ wire }, i) => {
+      const write = (text: string): void => void wire.write(Buffer.from(text));
+      write(`CONNECT {"name":"bare-${i}"}\r\n`);
+      return write;
+    });
+    await run(SECOND);
+    return writers;
   }
 
   async stop(...names: string[]): Promise<void> {

@@ -95,6 +95,22 @@ test("the only producer of a slow reader waits early, goes on when there is room
   assert.ok(slow.outMsgs > 190);
 });
 
+test("a detained producer stays paused when its reader has caught up, until it may proceed", () => {
+  const rig = new Readers();
+  const slow = rig.reader(true);
+  const source = rig.client();
+  const { stalls } = rig.engine.output;
+  rig.fill(source);
+  stalls.detain(source);
+  for (let i = 0; i < 16; i++) rig.take(slow, MB);
+  assert.equal(rig.waiting(slow), 0);
+  rig.pass(10_000);
+  assert.ok(rig.paused.has(source.id));
+  stalls.proceed(source);
+  rig.takeTurns();
+  assert.ok(!rig.paused.has(source.id));
+});
+
 test("a producer with other subscribers waits only when the slow one has a large backlog", () => {
   const rig = new Readers();
   rig.reader(false);
