@@ -1,4 +1,5 @@
 /** The entry point of the dashboard's page. */
+import "./language.ts"; // before uPlot
 import { render } from "preact";
 import { closePage, refreshViews } from "./api.ts";
 import { App } from "./app.tsx";
