@@ -6,7 +6,7 @@ import type { TestContext } from "node:test";
 import axe from "axe-core";
 import { type Browser, chromium, firefox, type Page } from "playwright-core";
 
-function find(variable: string, ...names: string[]): string | undefined {
+export function find(variable: string, ...names: string[]): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   const paths = folders.flatMap((folder) => names.map((name) => join(folder, name)));
   const found = process.env[variable] ?? paths.find((path) => existsSync(path));

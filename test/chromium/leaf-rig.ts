@@ -8,9 +8,10 @@ import type { TestContext } from "node:test";
 import { connect, type ConnectionOptions, type NatsConnection } from "@nats-io/transport-node";
 import { build } from "esbuild";
 import type { Page } from "playwright-core";
+import { build as buildWithVite } from "vite";
 import type * as Frond from "../../src/browser/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { type Program, ServerUnderTest } from "../interop/servers.ts";
+import { type Program, ServerUnderTest, until } from "../interop/servers.ts";
 import { ROOT } from "../support/root.ts";
 
 declare global {
@@ -98,6 +99,18 @@ export async function blankSite(t: TestContext): Promise<string> {
   });
 }
 
+/** Builds `examples/browser`, and resolves with the folder to serve. */
+export async function buildExample(): Promise<string> {
+  const outDir = directory();
+  await buildWithVite({
+    root: join(ROOT, "examples/browser"),
+    configFile: false,
+    logLevel: "error",
+    build: { outDir, emptyOutDir: true },
+  });
+  return outDir;
+}
+
 export interface Hub {
   readonly port: number;
   readonly url: string;
@@ -125,3 +138,9 @@ export async function startHub(
   await client.flush();
   return { port: Number(port), url, client, notes };
 }
+
+export const arrived = (hub: Hub, count: number): Promise<boolean> =>
+  until(
+    () => `${count} notes, not ${hub.notes.length}`,
+    () => hub.notes.length >= count,
+  );

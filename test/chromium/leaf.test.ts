@@ -5,30 +5,23 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { credsAuthenticator, headers } from "@nats-io/transport-node";
 import type { Browser, Page } from "playwright-core";
-import { build } from "vite";
 import type { LeafRemoteInput } from "../../src/browser/index.ts";
-import { directory } from "../../src/testing/servers/directory.ts";
 import { FaultProxy } from "../../src/testing/servers/fault-proxy.ts";
 import { Key } from "../auth/fixtures.ts";
-import { frondServer, natsServer, skipWithout, until } from "../interop/servers.ts";
+import { frondServer, natsServer, skipWithout } from "../interop/servers.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { makeCertificates } from "../transports/certificates.ts";
 import { BROWSERS, HANG_TIMEOUT } from "./chromium.ts";
 import {
+  arrived,
   blankSite,
+  buildExample,
   collectErrors,
-  type Hub,
   ROOT,
   serve,
   startHub,
   startWorker,
 } from "./leaf-rig.ts";
-
-const arrived = (hub: Hub, count: number): Promise<boolean> =>
-  until(
-    () => `${count} notes, not ${hub.notes.length}`,
-    () => hub.notes.length >= count,
-  );
 
 /** Starts a leaf node as the global `leaf`, and sends a request to its hub. */
 const ask = (scope: Pick<Page, "evaluate">, remote: LeafRemoteInput): Promise<string> =>
@@ -62,14 +55,7 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
   const devtoolsOnly = { skip: !hasDevtools && "Chromium's DevTools are not available" };
   const errors: string[] = [];
   const site = await blankSite(all);
-  const example = directory();
-  const root = join(ROOT, "examples/browser");
-  await build({
-    root,
-    configFile: false,
-    logLevel: "error",
-    build: { outDir: example, emptyOutDir: true },
-  });
+  const example = await buildExample();
   const open = async (url = site): Promise<Page> => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
     collectErrors(page, errors);
