@@ -43,9 +43,10 @@ class Device {
   /** Whether a reading is a bare number, as from a simple sensor. */
   isBare = false;
 
-  /** @param {number} pid @param {FaultProxy} proxy @param {Client} near @param {Client} far */
-  constructor(pid, proxy, near, far) {
+  /** @param {number} pid @param {number} hubPid @param {FaultProxy} proxy @param {Client} near @param {Client} far */
+  constructor(pid, hubPid, proxy, near, far) {
     this.pid = pid;
+    this.hubPid = hubPid;
     this.proxy = proxy;
     this.near = near;
     this.far = far;
@@ -128,7 +129,7 @@ async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions
       return link.getReceived() > 0;
     }, 50);
     await stream(far, "CREATE", isSourced ? SOURCING : { ...STREAM, allow_batched: true });
-    const device = new Device(leaf.pid, proxy, near, far);
+    const device = new Device(leaf.pid, hub.pid, proxy, near, far);
     device.publish();
     await device.stored();
     return await use(device);
@@ -143,7 +144,8 @@ async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions
  */
 async function backlog({ quick, side }, device, readings = 200_000, outageMs = 0) {
   const { proxy, near } = device;
-  let [dialMs, sendMs] = [0, 0];
+  let [dialMs, sendMs, leafCpuMs, hubCpuMs] = [0, 0, 0, 0];
+  const cpuMs = (/** @type {number} */ pid) => 1000 * exactCpuSeconds(pid);
   const cost = await device.costOf(async () => {
     proxy.refuse(true);
     proxy.cut();
@@ -158,10 +160,12 @@ async function backlog({ quick, side }, device, readings = 200_000, outageMs = 0
     await until(() => proxy.connections > connections);
     const began = performance.now();
     dialMs = began - returned;
+    const [leafBefore, hubBefore] = [cpuMs(device.pid), cpuMs(device.hubPid)];
     await device.stored();
     sendMs = performance.now() - began;
+    [leafCpuMs, hubCpuMs] = [cpuMs(device.pid) - leafBefore, cpuMs(device.hubPid) - hubBefore];
   });
-  return { ...cost, sendMs, totalMs: dialMs + sendMs };
+  return { ...cost, sendMs, leafCpuMs, hubCpuMs, totalMs: dialMs + sendMs };
 }
 
 /** The costs at 500 readings a second, and then at 10. @param {Context} context @param {Device} device */
@@ -320,6 +324,8 @@ export const sourcingRows = [
       cpuMicros: cpuTime(BACKLOG, 2),
       bytes: bytesOf(BACKLOG),
       sendMs: sendTime(BACKLOG),
+      leafCpuMs: { label: `${BACKLOG}: the leaf's work to send`, unit: "ms", better: "lower" },
+      hubCpuMs: { label: `${BACKLOG}: the hub's work to receive`, unit: "ms", better: "lower" },
       secondMicros: cpuTime(SECOND_BACKLOG, 2),
       secondMs: sendTime(SECOND_BACKLOG),
     },
