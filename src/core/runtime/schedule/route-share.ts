@@ -6,7 +6,8 @@
  * 1. The time from the start of a leaf link's input to the start of the next input counts as leaf time.
  * 2. A route whose slice ends early must wait. The server does not sleep meanwhile, so the leaf time
  *    in that wait is real work.
- * 3. For a multiple of that time, the leaf time since the route's last input extends its slice.
+ * 3. A route that has waited gets a longer slice, about twice the leaf time since its last input.
+ *    That rule ends after 16 times the leaf time of the wait.
  *
  * Without such links, a route keeps its usual slice, and delays clients no more than any other link.
  */
