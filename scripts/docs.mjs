@@ -103,7 +103,11 @@ function blockText(block, earlier) {
   if (named.length > 0) parts.push(`[Limits](limits.md#all-limits) describes ${namesOf(named)}.`);
   if (shared !== undefined) {
     const link = `[${code(shared.name)}](#${shared.name.replaceAll(".", "")})`;
-    parts.push(`These options are the same as in ${link}: ${namesOf(shared.options)}.`);
+    parts.push(
+      shared.options.length === options.length
+        ? `All options are the same as in ${link}.`
+        : `These options are the same as in ${link}: ${namesOf(shared.options)}.`,
+    );
   }
   if (described.length > 0) parts.push(optionTable(described));
   if (unused.length > 0) parts.push(unusedList(unused));
@@ -236,15 +240,6 @@ const SERVER_VARIABLES = [
 ];
 
 const CLIENT_VARIABLES = [
-  [
-    "`NATS_URL`, `NATS_CONTEXT`, `NATS_TIMEOUT`, `NATS_SOCKS_PROXY`, `NATS_COLOR`",
-    "The defaults of `--server`, `--context`, `--timeout`, `--socks-proxy` and `--colors`.",
-  ],
-  [
-    "`NATS_USER`, `NATS_PASSWORD`, `NATS_TOKEN`, `NATS_CREDS`, `NATS_NKEY`, `NATS_JWT`, `NATS_SEED`",
-    "The defaults of the [flags for a login](cli.md#frond).",
-  ],
-  ["`NATS_CERT`, `NATS_KEY`, `NATS_CA`", "The defaults of `--tlscert`, `--tlskey` and `--tlsca`."],
   ["`XDG_CONFIG_HOME`", "The contexts are in `nats` below it. The default is `~/.config`."],
   ["`XDG_DATA_HOME`", "The key store is in `nats/nsc` below it. The default is `~/.local/share`."],
   [
@@ -265,7 +260,7 @@ In a configuration file, \`$NAME\` reads the environment if the file does not de
 
 ${table(["variable", "meaning"], SERVER_VARIABLES)}
 
-The command \`frond\` has the following ones. A flag overrides its variable, and a variable overrides the context.
+The command \`frond\` reads the variables that [its flags](cli.md#frond) name, and the following ones. A flag overrides its variable, and a variable overrides the context.
 
 ${table(["variable", "meaning"], CLIENT_VARIABLES)}
 `;

@@ -66,7 +66,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   syncDelay: {
     key: "frond.sync_delay",
     description:
-      'With `frond.sync: "always"`, the live readings from the spools of leaf nodes wait up to this long, so that they share one sync. Until then they are not acknowledged, and the stream\'s consumers and readers do not see them. Backlogs, requests, other publishers and plain subscribers do not wait.',
+      'With `frond.sync: "always"`, the live readings from the spools of leaf nodes wait up to this long, so that they [share one sync](storage.md#readings-that-share-a-sync).',
     default: "0",
     example: "250ms",
     expected: '"0" or a duration of at most "1s", such as "250ms"',
@@ -84,7 +84,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   repeatsMqtt: {
     key: "frond.mqtt_repeat",
     description:
-      'Whether a connected MQTT 3 client gets an unacknowledged message again after `ack_wait`. With "false", a slow client handles each message once: the server repeats a message only after a reconnect, or if the client has skipped it and it blocks later messages.',
+      'Whether a connected MQTT 3 client gets an [unacknowledged message](mqtt-reference.md#unacknowledged-messages) again after each `ack_wait`. With "false", a slow client handles each message once.',
     default: "true",
     example: "false",
     expected: '"true" or "false"',
@@ -93,7 +93,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   expiryDelay: {
     key: "frond.expiry_delay",
     description:
-      "If the date at a start is more than a day after an account's last message, its old messages stay this long before they expire. NTP can correct a wrong date in that time.",
+      "If the date at a start is more than a day after an account's last message, its old messages [stay this long](storage.md#clocks) before they expire. NTP can correct a wrong date in that time.",
     default: "0",
     example: "10m",
     expected: '"0" or a duration such as "10m"',
@@ -120,7 +120,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   front: {
     key: FRONT,
     description:
-      "For a cluster member without JetStream that takes a fleet's devices. After 30 s without a route to a JetStream member, it closes its incoming leaf links, refuses new ones and fails `/healthz`, until [such a route is up](monitoring.md#a-front-without-its-cluster). It also [slows backlogs](monitoring.md#a-front-whose-cluster-is-behind) to the stream's pace. A server with JetStream ignores the key.",
+      "For a cluster member without JetStream that takes a fleet's devices. It [refuses them while it is cut off](monitoring.md#a-front-without-its-cluster) from the cluster, and [slows backlogs](monitoring.md#a-front-whose-cluster-is-behind) to the stream's pace. A server with JetStream ignores the key.",
     default: "false",
     example: "true",
     expected: '"true" or "false"',
