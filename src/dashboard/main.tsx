@@ -1,5 +1,6 @@
 /** The entry point of the dashboard's page. */
-import "./language.ts"; // before uPlot
+// oxlint-disable-next-line import/no-unassigned-import -- It must run before uPlot loads.
+import "./language.ts";
 import { render } from "preact";
 import { closePage, refreshViews } from "./api.ts";
 import { App } from "./app.tsx";

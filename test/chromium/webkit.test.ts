@@ -1,8 +1,9 @@
 /** The browser leaf and the dashboard in WebKit. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { FaultProxy } from "../../src/testing/servers/fault-proxy.ts";
 import { frondServer, natsServer, skipWithout } from "../interop/servers.ts";
+import { until } from "../support/until.ts";
 import { HANG_TIMEOUT } from "./chromium.ts";
 import { startSite } from "./dashboard-site.ts";
 import { arrived, buildExample, serve, startHub } from "./leaf-rig.ts";
@@ -63,5 +64,6 @@ test("the dashboard in WebKit shows a link that breaks, and draws a chart", opti
   await page.click("tbody tr:not(.down) a");
   await page.shows("button", /^Disable$/);
   await page.shows("[role=img]:has(canvas)", /^/);
-  equal(await page.evaluate("document.querySelector('canvas').width > 0"), true);
+  const pixels = "document.querySelector('canvas').getContext('2d').getImageData(0, 0, 300, 100)";
+  await until("a drawn chart", () => page.evaluate<boolean>(`${pixels}.data.some(Boolean)`));
 });
