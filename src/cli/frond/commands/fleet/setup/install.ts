@@ -1,5 +1,5 @@
 /** `frond fleet install`: checks an archive, installs it, and reports whether the hub accepts a device. */
-import type { Options } from "../../../../../config/index.ts";
+import { diffOptions, type Options } from "../../../../../config/index.ts";
 import { printable } from "../../../../../core/index.ts";
 import type { Login } from "../../../../../server/fleet/trial-login.ts";
 import { CliError } from "../../../errors.ts";
@@ -41,7 +41,7 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   const checked = await checkInstall(machine, archive, force);
   const { copies, started } = await uninterrupted(() => applyInstall(machine, checked, force));
   const { isDevice, logins } = checked;
-  const { isRepeat, changes, after } = checked.plan;
+  const { isRepeat, changes, before, after } = checked.plan;
   for (const [name, copy] of copies)
     if (name.endsWith(".conf")) outLine(`Kept the previous ${name} as ${copy}`);
   outLine(
@@ -52,7 +52,10 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   if (started !== null) outLine(started);
   if (isDevice) reportLogins(manifest, logins ?? (await tryLogins(after)));
   if (unit === null) {
-    const again = isDevice ? ", or restart it" : ", or reload it with the signal HUP";
+    const needsRestart =
+      before.loaded !== null && diffOptions(before.loaded.options, options).refusals.length > 0;
+    const again =
+      isDevice || needsRestart ? ", or restart it" : ", or reload it with the signal HUP";
     printStep(
       `Next, start the server in another terminal${isRepeat ? again : ""}:`,
       `cd ${shellWord(layout.dir)} && ${manifest.kind === "member" ? "nats" : "frond"}-server -c ${SERVER_CONF}`,
