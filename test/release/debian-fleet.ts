@@ -10,7 +10,7 @@ import { ROOT } from "./releases.ts";
 export const HOSTS = ["hub", "pump-1", "pump-2"];
 const hosts = [...HOSTS];
 export const namespaceOf = (host: string): string => `frond-${process.pid}-${host}`;
-const addressOf = (host: string): string => `192.0.2.${hosts.indexOf(host) + 1}`;
+export const addressOf = (host: string): string => `192.0.2.${hosts.indexOf(host) + 1}`;
 export const machines = HOSTS.map((host) => new DebianMachine(namespaceOf(host)));
 export const [hub, device, clone] = machines as [DebianMachine, DebianMachine, DebianMachine];
 export const textOf = (file: string): string => readFileSync(join(ROOT, file), "utf8");

@@ -8,28 +8,37 @@ import { until } from "../support/until.ts";
 import { ROOT } from "./releases.ts";
 
 const exec = promisify(execFile);
-/** Made once with debootstrap. Each run boots a copy. */
-const IMAGE = process.env["FROND_DEBIAN_IMAGE"] ?? join(ROOT, "build/debian-12");
+const SUITES = { 12: "bookworm", 13: "trixie" };
+export type Debian = keyof typeof SUITES;
+/** Each image is made once with debootstrap, and each run boots a copy. */
+const IMAGES: Record<Debian, string> = {
+  12: process.env["FROND_DEBIAN_IMAGE"] ?? join(ROOT, "build/debian-12"),
+  13: join(ROOT, "build/debian-13"),
+};
 const PACKAGES = "systemd,systemd-sysv,dbus,iproute2,procps,libatomic1,zstd";
 const MAKE_IMAGE = `[ ! -e "$1" ] || exit 0
-  debootstrap --variant=minbase --include=${PACKAGES} bookworm "$2"
+  debootstrap --variant=minbase --include=${PACKAGES} "$3" "$2"
   mv "$2" "$1"`;
 
 const works = (program: string, ...args: string[]) => spawnSync(program, args).status === 0;
 
 /** Why no machine can be booted here, or false. */
-export function cannotBoot(): string | false {
+export function cannotBoot(debian: Debian = 12): string | false {
   if (process.getuid?.() !== 0) return "booting a container needs root";
   if (!works("unshare", "--mount", "--pid", "--net", "--uts", "--ipc", "--fork", "true"))
     return "namespaces are unavailable";
   if (!works("systemd-nspawn", "--version")) return "systemd-nspawn is missing";
-  return !existsSync(IMAGE) && !works("debootstrap", "--version") && "debootstrap is missing";
+  return (
+    !existsSync(IMAGES[debian]) && !works("debootstrap", "--version") && "debootstrap is missing"
+  );
 }
 
 let machines = 0;
 
 export class DebianMachine {
-  readonly root = `${IMAGE}.${process.pid}.${++machines}`;
+  readonly root = `${IMAGES[12]}.${process.pid}.${++machines}`;
+  /** The release that `create` installs. */
+  debian: Debian = 12;
   #init = "";
   #isMounted = false;
   #stop = async () => {};
@@ -45,15 +54,16 @@ export class DebianMachine {
 
   /** With `isResizable`, the machine has a file system of its own, for `setFreeSpace`. */
   async create({ isResizable = false } = {}): Promise<void> {
-    mkdirSync(dirname(IMAGE), { recursive: true });
+    const [image, suite] = [IMAGES[this.debian], SUITES[this.debian]];
+    mkdirSync(dirname(image), { recursive: true });
     // The lock lets test files that run side by side share one image.
-    await exec("flock", [`${IMAGE}.lock`, "sh", "-ec", MAKE_IMAGE, "-", IMAGE, this.root]);
+    await exec("flock", [`${image}.lock`, "sh", "-ec", MAKE_IMAGE, "-", image, this.root, suite]);
     if (isResizable) {
       mkdirSync(this.root);
       await exec("mount", ["--types", "tmpfs", "--options", "size=2g", "none", this.root]);
       this.#isMounted = true;
     }
-    await exec("cp", ["--archive", "--no-target-directory", IMAGE, this.root]);
+    await exec("cp", ["--archive", "--no-target-directory", image, this.root]);
   }
 
   async setFreeSpace(megabytes: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** Later versions of this build's Debian package, for the tests of updates. Each function resolves to a path. */
+/** Released and later versions of this build's Debian package, for the tests of updates. Each function resolves to a path. */
 import { join } from "node:path";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { PACKAGE } from "./debian-fleet.ts";
@@ -15,6 +15,14 @@ export const BROKEN_UPDATER =
 /** The updater loads, but its listener ends at once. */
 export const BROKEN_LISTENER =
   "sed -i 's/exec_client reply/exec_client replay/' usr/lib/frond/updater/listener.sh";
+
+/** A release's real package. The lock lets tests that run side by side share one build. */
+export async function released(owner: Owner, version: string): Promise<string> {
+  const out = await owner.run(
+    `flock build/released.lock node scripts/released-package.mjs ${version}`,
+  );
+  return out.split("\n")[0] ?? "";
+}
 
 /** Version 99, whose files this command has changed. */
 export async function changed(owner: Owner, command: string): Promise<string> {

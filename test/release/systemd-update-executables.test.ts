@@ -1,9 +1,9 @@
 /**
  * Follows the recipe "Update Frond" from the previous release's real package through several updates, while a sensor
  * publishes on each device. The tests share the machines and run in order. `cp` stands in for the recipe's `scp`.
+ * With `FROND_DEVICE_DEBIAN=13`, the device that meets the faults runs Debian 13. The other machines run Debian 12.
  */
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -30,12 +30,14 @@ import {
   VERSION,
 } from "./debian-fleet.ts";
 import { cannotBoot, type DebianMachine } from "./debian-machine.ts";
+import { Sensors } from "./debian-sensors.ts";
 import {
   BROKEN_LISTENER,
   BROKEN_UPDATER,
   changed,
   hasSameNode,
   NO_LINK,
+  released,
   renumbered,
   withExecutableOf,
 } from "./debian-variants.ts";
@@ -49,6 +51,7 @@ const DEVICES = Object.entries({ "pump-1": device, "pump-2": sleeper });
 const RECIPE = /^## Update Frond\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0] ?? "";
 const ROLLBACK =
   /^### Withdraw a version\n[^]*?^```sh\n([^]*?)\n```/m.exec(textOf("docs/updates.md"))?.[1] ?? "";
+const DEBIAN = process.env["FROND_DEVICE_DEBIAN"] === "13" ? 13 : 12;
 const PATIENCE = 900_000;
 const CUT_AT = 10_000_000;
 const PATCH_LIMIT = 4_000_000;
@@ -63,9 +66,7 @@ const PHASES = [
 
 const [www, repository, owner] = [directory(), directory(), new Owner()];
 const web = new WebServer(www);
-const acknowledged: string[] = [];
-const sensing = new AbortController();
-let sensors: Promise<void>[] = [];
+const sensors = new Sensors(DEVICES.map(([name]) => name));
 let requests = 0;
 let [oldPackage, oldScript] = ["", ""];
 /** The version of pump-1's package, and the one that its server reports. */
@@ -159,42 +160,6 @@ async function assertUndisturbed(cause: RegExp): Promise<void> {
   equal(await serverPid(), pid);
 }
 
-async function sense(name: string): Promise<void> {
-  for (let n = 0; !sensing.signal.aborted; n++, await sleep(200)) {
-    const value = `${name}-reading-${n}`;
-    const words = `netns exec ${namespaceOf(name)} mosquitto_pub -d -q 1 -t tank/level -m ${value}`;
-    const log = await new Promise<string>((resolve) =>
-      execFile("ip", words.split(" "), { timeout: 30_000 }, (_, out) => resolve(out)),
-    );
-    if (log.includes("received PUBACK")) acknowledged.push(value);
-  }
-}
-
-/** Waits until each device has acknowledged a further reading. */
-async function nextReadings(): Promise<void> {
-  const start = acknowledged.length;
-  for (const [name] of DEVICES)
-    await until(`a reading of ${name}`, () =>
-      acknowledged.slice(start).some((value) => value.startsWith(name)),
-    );
-}
-
-async function assertHubHasReadings(): Promise<void> {
-  for (const [name] of DEVICES) ok(acknowledged.some((value) => value.startsWith(name)));
-  let missing = [...acknowledged];
-  await until(
-    () => `the readings ${missing.join(" ")}`,
-    async () => {
-      const values = await office(
-        "frond --context acme fleet readings '*' --csv | grep -o 'pump-.-reading-[0-9]*'",
-      );
-      const stored = new Set(values.split("\n"));
-      missing = missing.filter((value) => !stored.has(value));
-      return missing.length === 0;
-    },
-  );
-}
-
 async function assertFleetRuns(version: string): Promise<void> {
   const info = await on(
     hub,
@@ -206,9 +171,10 @@ async function assertFleetRuns(version: string): Promise<void> {
 
 /** The fleet as the manual of the old release sets it up, with that release's maintenance script. */
 async function startOldFleet(): Promise<void> {
-  const file = (oldPackage =
-    (await owner.run(`node scripts/released-package.mjs ${OLD}`)).split("\n")[0] ?? "");
+  const file = (oldPackage = await released(owner, OLD));
+  device.debian = DEBIAN;
   await bootMachines(file, device);
+  match(await on(device, "cat /etc/debian_version"), new RegExp(`^${DEBIAN}\\.`));
   await web.listen(namespaceOf("hub"));
   // This stands in for Debian's own repository.
   await owner.run(`mkdir ${www}/debian; touch ${www}/debian/Packages`);
@@ -231,7 +197,7 @@ async function startOldFleet(): Promise<void> {
     cp frond-maintenance@.service '${device.root}/etc/systemd/system'`);
   oldScript = await on(device, "cat /etc/frond/maintenance.sh");
   await on(device, "systemctl enable --now frond-maintenance@pump-1");
-  sensors = DEVICES.map(([name]) => sense(name));
+  sensors.start();
 }
 
 async function addSource(machine: DebianMachine): Promise<void> {
@@ -239,11 +205,10 @@ async function addSource(machine: DebianMachine): Promise<void> {
   await on(machine, step("frond.sources"));
 }
 
-describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_000 }, () => {
+describe("the recipe that updates Frond", { skip: cannotBoot(DEBIAN), timeout: 3_600_000 }, () => {
   before(startOldFleet);
   after(async () => {
-    sensing.abort();
-    await Promise.all(sensors);
+    await sensors.stop();
     web.close();
     owner.close();
     await removeMachines();
@@ -299,14 +264,14 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     await owner.run(`rm ${repository}/pool/frond_${VERSION}_*`);
     await publish(oldPackage);
     await on(hub, "systemctl stop frond");
-    await nextReadings();
+    await sensors.nextReadings();
     // One device installs a copy of the package, as for a version that was never published.
     await on(sleeper, ROLLBACK.replace("frond=VERSION", "./frond.deb"));
     for (const machine of [device, hub]) await on(machine, ROLLBACK.replace("VERSION", OLD));
     [installed, running] = [OLD, OLD];
     await assertFleetRuns(OLD);
-    await nextReadings();
-    await assertHubHasReadings();
+    await sensors.nextReadings();
+    await sensors.assertHubHasReadings();
     const { code, out } = await request();
     equal(code, 0, out);
     match(out, new RegExp(`^frond stays at ${OLD}: the repository has no newer version$`, "m"));
@@ -367,7 +332,7 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
     await owner.run("gpg --quick-generate-key Stranger ed25519 sign never");
     await publish("--key Stranger");
     t.after(() => publish());
-    await assertUndisturbed(/NO_PUBKEY/);
+    await assertUndisturbed(DEBIAN === 13 ? /Missing key/ : /NO_PUBKEY/);
   });
 
   test("a cut download fails the request", async (t) => {
@@ -451,9 +416,8 @@ describe("the recipe that updates Frond", { skip: cannotBoot(), timeout: 3_600_0
   }
 
   test("the hub has every reading that a device has acknowledged", async (t) => {
-    sensing.abort();
-    await Promise.all(sensors);
-    await assertHubHasReadings();
-    t.diagnostic(`${acknowledged.length} readings`);
+    await sensors.stop();
+    await sensors.assertHubHasReadings();
+    t.diagnostic(`${sensors.acknowledged.length} readings`);
   });
 });
