@@ -15,6 +15,8 @@ interface Problem {
     /** A sentence that can contain the device's own text: escape it. */
     readonly text: string;
     readonly remedy: string;
+    /** The names of the members or fronts that have the problem, if it is one of single machines. */
+    readonly servers?: readonly string[];
 }
 
 /** The states that a device publishes. The manager derives all others. */

@@ -105,7 +105,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The fleet's hub has the problem {{ $labels.code }}"
+          summary: "The fleet's hub has the problem {{ $labels.code }}{{ with $labels.server_name }} on {{ . }}{{ end }}"
           description: "{{ $labels.remedy }}. `frond fleet` has the details."
       # The problem "discards" lasts as long as the device's count, so this rule watches the count instead.
       - alert: FrondDeviceDiscarding

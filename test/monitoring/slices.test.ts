@@ -77,6 +77,7 @@ slowTest("no system request exceeds the work limit of a slice, for any requester
     requestReload: () => Promise.resolve(),
     log: () => {},
     profile: () => Promise.resolve(new Uint8Array(0)),
+    loadAccount: () => {},
     publishStatsz: () => {},
     countElsewhere: (_, done) => done(0),
   });

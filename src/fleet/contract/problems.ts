@@ -31,6 +31,8 @@ export interface Problem {
   /** A sentence that can contain the device's own text: escape it. */
   readonly text: string;
   readonly remedy: string;
+  /** The names of the members or fronts that have the problem, if it is one of single machines. */
+  readonly servers?: readonly string[];
 }
 
 const DOCTOR = 'Run "frond doctor" on the device, and read its log';
@@ -109,7 +111,9 @@ const LATER_HUB_REMEDIES = {
   hub_unclean_stop:
     'Check the requests of that period. "frond fleet create DIR --update" makes a generated hub sync first',
   member_missing:
-    "Start that member, or install its archive on a new machine. If another member fails, the hub stores nothing",
+    "Start that member, or install its archive on a new machine. If it runs, read its log, and check its routes. After a full disk, make room and restart it",
+  no_quorum:
+    "Start the members that are down. If all run, check the routes between them, and /healthz on each. After a full disk, make room and restart that member",
   hub_expiry_delayed: "If the hub's date is wrong, correct it now, or stop the hub",
   consumer_limit: "Remove the account's limit on consumers, or upgrade the hub, before it restarts",
   duplicate_window:
@@ -117,7 +121,7 @@ const LATER_HUB_REMEDIES = {
   front_missing:
     'Start the front, and check its /healthz and its routes to the members. If you have removed it, run "frond fleet push"',
   front_lacks_revocations:
-    'Repeat the last "frond fleet revoke". If you have undone a revocation, finish those steps on every front',
+    'Run "frond fleet revoke FLEET", which sends all revocations again. If you have undone a revocation, finish those steps on every front',
   hub_certificate_expiring: "Issue a new certificate, and reload each member and front",
   hub_authority_expiring:
     "Give the devices a new authority while they can still connect (see docs/fleet-recipes.md)",
@@ -141,11 +145,16 @@ const isProblemCode = (code: AnyCode): code is ProblemCode =>
   code in DEVICE_REMEDIES || code in HUB_REMEDIES;
 
 /** A remedy never contains a device's name, which may be unsafe to paste into a shell. */
-export const problemOf = (code: AnyCode, text: string): Problem => ({
+export const problemOf = (
+  code: AnyCode,
+  text: string,
+  servers: readonly string[] = [],
+): Problem => ({
   ...(isProblemCode(code) ? { code } : { code: "other", subcode: code }),
   scope: code in HUB_REMEDIES || code in LATER_HUB_REMEDIES ? "hub" : "device",
   text,
   remedy: REMEDIES[code],
+  ...(servers.length > 0 && { servers }),
 });
 
 /** When each problem is listed. `scripts/manual.mjs` prints these with their remedies. */
@@ -204,14 +213,17 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
     "A Frond hub has used 80 % of its storage limit, has under 10 % and 5 GB free, or lacks the room for a stream's `max_bytes`",
   hub_unclean_stop:
     "A Frond hub may have lost unsynced messages. The warning ends after 7 days or a restart",
-  member_missing: "A member of the cluster has stopped, or has not answered for some minutes",
+  member_missing:
+    "A member has stopped, or has not answered a stream's leader for 10 s, so that stream has one copy fewer",
+  no_quorum:
+    "The streams have no leader, because most members are down or cannot write, or the member that the office uses is cut off from them",
   hub_expiry_delayed: "A Frond hub applies `frond.expiry_delay`",
   subject_flood: "A device has very many subjects, which take the hub's memory",
   data_flood: "A device holds over half of a nearly full stream",
   result_flood: "A device has used up its share of `FLEET_RESULTS`",
-  front_missing: "A front is down, overloaded or cut off from the members",
+  front_missing: "A front is down or overloaded, or lacks its route to a running member",
   front_lacks_revocations:
-    "A front has fewer revocations than another, so it may admit a revoked device",
+    "A front has fewer or older revocations than another, so it may admit a revoked device",
   hub_certificate_expiring: "The certificate of a member or front expires within 30 days",
   hub_authority_expiring: "An authority in the hub's certificate chain expires within 30 days",
 };

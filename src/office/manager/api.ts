@@ -181,6 +181,16 @@ export interface StreamConfig {
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
+export interface Replica {
+  readonly name?: string;
+  readonly lag?: number;
+  readonly offline?: boolean;
+  /** It is still being added to the stream. */
+  readonly pending?: boolean;
+  /** Nanoseconds since the leader has heard from it, or 0 if it never has. */
+  readonly active?: number;
+}
+
 export interface StreamInfo {
   readonly config: StreamConfig;
   readonly created: string;
@@ -196,7 +206,9 @@ export interface StreamInfo {
   };
   readonly cluster?: {
     readonly name?: string;
-    readonly replicas?: readonly { name?: string; lag?: number; offline?: boolean }[];
+    readonly leader?: string;
+    readonly leader_since?: string;
+    readonly replicas?: readonly Replica[];
   };
   readonly ts?: string;
   /** A Frond hub keeps expired messages for now, because its date may be wrong. */

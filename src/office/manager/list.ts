@@ -9,6 +9,7 @@ import { readConsumers } from "./consumers.ts";
 import { deviceRow } from "./device-row.ts";
 import { readRetention } from "./health/hub-health.ts";
 import { hubProblems } from "./health/hub-problems.ts";
+import { checkQuorum } from "./health/member-problems.ts";
 import { listStreams } from "./health/stream-list.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
 import { commas } from "./words.ts";
@@ -19,10 +20,14 @@ const PARALLEL_STATUSES = 1024;
  * Rejects only if not even the names of the devices can be learned. A cluster may know them while
  * the stream itself cannot answer, and `stream` is then that error.
  */
-export async function readFleet(
-  api: JetStreamApi,
-  stream: StreamInfo | ApiError,
-): Promise<StreamFleet> {
+export function readFleet(api: JetStreamApi, stream: StreamInfo | ApiError): Promise<StreamFleet> {
+  return readDevices(api, stream).catch(async (error: unknown) => {
+    await checkQuorum(api, stream, error);
+    throw error;
+  });
+}
+
+async function readDevices(api: JetStreamApi, stream: StreamInfo | ApiError): Promise<StreamFleet> {
   if (stream instanceof ApiError) {
     const names = await api.consumerNames().catch(() => Promise.reject(stream));
     const devices = names.map((name) => ({ name, state: "unknown" as const, problems: [] }));

@@ -4,7 +4,7 @@ import { printable } from "../../core/index.ts";
 import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import { READINGS_STREAM } from "../../fleet/contract/readings.ts";
-import { ACCOUNT_PING } from "../manager/fronts.ts";
+import { ACCOUNT_PING } from "../manager/health/servers.ts";
 import { type Archive, type Manifest, READER_CREDS, READER_URLS, writeArchive } from "./archive.ts";
 import { SetupError } from "./errors.ts";
 import { FleetFolder, withLock } from "./folder.ts";

@@ -66,6 +66,7 @@ export class Front {
     const pausedLinks = this.#batches?.pausedLinks ?? 0;
     return {
       members: this.#members.length,
+      memberNames: this.#members.map(({ name }) => name),
       pausedLinks,
       fault: this.isCutOff ? this.#fault : null,
     };

@@ -18,7 +18,6 @@ import {
   type Link,
   type Task,
   messageOf,
-  rfc3339,
 } from "../../core/index.ts";
 import {
   accountDetail,
@@ -37,6 +36,7 @@ import {
 } from "../../monitoring/index.ts";
 import { date } from "../../leaf/runtime/clock.ts";
 import type { Answer, SystemBus } from "./bus.ts";
+import { frontReport } from "./front-report.ts";
 import { type Profiler, profilez } from "./profilez.ts";
 import { type BadBody, isBad, isForThisServer, type Members, readBody } from "./request.ts";
 import { userInfo } from "./user-info.ts";
@@ -53,6 +53,8 @@ export interface SystemServicesHost extends Profiler {
   readonly roster: SystemRoster;
   /** Reloads as a signal would. Rejects if the reload fails. */
   requestReload(): Promise<void>;
+  /** Loads an operator's account. That is immediate if the resolver holds its JWT. */
+  loadAccount(name: string): void;
   log(level: "error", label: string, text: string): void;
   /** Publishes STATSZ at once. */
   publishStatsz(): void;
@@ -220,6 +222,9 @@ export class SystemServices {
           return accountDetail(state, found);
         }
         case "STATZ":
+          // A front reports the account's revocations, also before its first login.
+          if (state.front && state.engine.accounts.isKnown(account) && !state.account(account))
+            this.#host.loadAccount(account);
           return statzOrSilence(state, members, [account]);
         case "JSZ":
           break;
@@ -386,13 +391,7 @@ function* statzOrSilence(
   });
   const list = data["account_statz"];
   if (Array.isArray(list) && list.length === 0) return undefined;
-  if (!state.front) return data;
-  // The office connects to no front, so it can learn these in no other way.
-  const expires = state.config.tlsCertNotAfter;
-  const certificate = expires === null ? {} : { tls_cert_not_after: rfc3339(expires) };
-  const facts = accounts.length === 1 ? state.account(accounts[0] ?? "") : null;
-  const revocations = facts ? { front_revocations: facts.revokedUsers.size } : {};
-  return { ...data, ...certificate, ...revocations, front_members: state.front.members };
+  return { ...data, ...frontReport(state, accounts) };
 }
 
 function textsOf(members: Members): readonly string[] {

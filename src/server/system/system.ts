@@ -7,6 +7,7 @@ import { type SystemRoster, SystemServices } from "./services.ts";
 
 export interface SystemHost extends SystemBusHost, Profiler {
   readonly roster: SystemRoster;
+  readonly authentication: { readonly operator: { lookup(key: string): Promise<unknown> } | null };
   readonly onReloadRequest: (() => Promise<void>) | null;
 }
 
@@ -25,6 +26,7 @@ export class System {
     this.#services = new SystemServices(this.bus, {
       roster: host.roster,
       requestReload: () => host.onReloadRequest?.() ?? Promise.reject(new Error(NO_FILE)),
+      loadAccount: (name) => void host.authentication.operator?.lookup(name),
       log: (level, label, text) => host.log(level, label, text),
       profile: (name, duration) => host.profile(name, duration),
       publishStatsz: () => this.events.publishStatsz(),

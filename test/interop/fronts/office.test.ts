@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect, credsAuthenticator } from "@nats-io/transport-node";
 import { MAX_CONSUMERS } from "../../../src/fleet/contract/settings.ts";
-import { ACCOUNT_PING, frontProblems } from "../../../src/office/manager/fronts.ts";
+import { frontProblems } from "../../../src/office/manager/health/front-problems.ts";
+import { ACCOUNT_PING } from "../../../src/office/manager/health/servers.ts";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import { reload } from "../generated/site.ts";
 import { natsServer, skipWithout } from "../servers.ts";
@@ -128,11 +129,12 @@ test("the office's commands work with fronts", { skip }, async (t) => {
     "a front's certificate is checked, though the office sees no handshake",
     async () => {
       const nc = await site.connect();
-      const [{ api }, config] = [
-        new FleetManager(nc, { timeout: 60_000 }),
-        await commandsOf(fleet),
-      ];
-      const after = (days: number) => frontProblems(api, config, Date.now() + days * 86_400_000);
+      const { api } = new FleetManager(nc, { timeout: 60_000 });
+      const commands = await api.existingStream("FLEET_COMMANDS");
+      const after = (days: number) => {
+        const ts = new Date(Date.now() + days * 86_400_000).toISOString();
+        return frontProblems(api, { ...commands, ts }, []);
+      };
       const [today, late] = await Promise.all([after(0), after(720)]).finally(() => nc.close());
       deepEqual(today, []);
       deepEqual(late.map(({ text }) => /"(.*)" expires in/.exec(text)?.[1] ?? "").toSorted(), [

@@ -4,8 +4,8 @@ import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
 import { NANOS, receiptSettings } from "../../../fleet/contract/settings.ts";
 import { clockOf, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Consumers, receiversIn } from "../consumers.ts";
-import { frontProblems } from "../fronts.ts";
 import { windowProblems } from "./duplicate-windows.ts";
+import { frontProblems } from "./front-problems.ts";
 import { certificateProblems, certificatesOf } from "./hub-certificates.ts";
 import {
   consumerLimitProblems,
@@ -15,7 +15,8 @@ import {
   SUPER_CLUSTER_KEY,
 } from "../hub-checks.ts";
 import { healthProblems } from "./hub-health.ts";
-import { offlineProblems, type StreamList } from "./stream-list.ts";
+import { membersOf } from "./member-problems.ts";
+import { FLEET_STREAMS, offlineProblems, type StreamList } from "./stream-list.ts";
 import { floodProblems } from "../readings/floods.ts";
 import { scan } from "../scan.ts";
 import { accountUse, NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
@@ -42,22 +43,21 @@ export async function hubProblems(
 ): Promise<Problem[]> {
   const { config } = commands;
   const told = status?.config.republish?.dest;
-  const [certificates, full, stray, list, refusesTtl, fronts] = await Promise.all([
+  const [certificates, full, stray, list, refusesTtl, machines] = await Promise.all([
     api.readCertificates?.() ?? certificatesOf(api.nc),
     storageProblems(api, commands, status),
     strayCommands(api, commands, consumers).catch(() => []),
     listing,
     config.allow_msg_ttl !== true && hasMessageTtl(api),
-    frontProblems(api, config, clockOf(commands)()),
+    machineProblems(api, commands, status, listing),
   ]);
   return [
     ...offlineProblems(list),
-    ...fronts,
+    ...machines,
     ...certificateProblems(certificates, clockOf(commands)()),
     ...full,
     ...stray,
     ...windowProblems(list.streams),
-    ...memberProblems(commands),
     told !== undefined &&
       told !== receiptSettings(config.max_age / NANOS).republish.dest &&
       problemOf("stale_max_age", `The max_age of ${COMMANDS_STREAM} has changed`),
@@ -66,11 +66,20 @@ export async function hubProblems(
   ].filter((problem) => problem !== false);
 }
 
-/** The others carry on, so nothing else shows that the streams have lost a copy. */
-function memberProblems({ cluster }: StreamInfo): Problem[] {
-  const names = cluster?.replicas?.flatMap(({ name = "", offline }) => (offline ? name : [])) ?? [];
-  const text = `The streams have no copy on ${someOf(names)}, which the cluster cannot reach`;
-  return names.length === 0 ? [] : [problemOf("member_missing", text)];
+async function machineProblems(
+  api: JetStreamApi,
+  commands: StreamInfo,
+  status: StreamInfo | null,
+  listing: Promise<StreamList>,
+): Promise<Problem[]> {
+  const own = status === null ? [commands] : [commands, status];
+  // The fronts are asked at once, because the list of streams waits for a member that is down.
+  const [fronts, { streams }] = await Promise.all([
+    frontProblems(api, commands, membersOf(own).working),
+    listing,
+  ]);
+  const listed = streams.filter(({ config }) => FLEET_STREAMS.includes(config.name));
+  return [...membersOf([...own, ...listed]).problems, ...fronts];
 }
 
 async function strayCommands(

@@ -6,7 +6,7 @@ import { READINGS_STREAM } from "../../../fleet/contract/readings.ts";
 import { CODES, hasCode, isOfflineStream, type JetStreamApi, type StreamInfo } from "../api.ts";
 
 const OWN_STREAMS = [COMMANDS_STREAM, STATUS_STREAM, RESULTS_STREAM];
-const FLEET_STREAMS = [...OWN_STREAMS, READINGS_STREAM];
+export const FLEET_STREAMS = [...OWN_STREAMS, READINGS_STREAM];
 const MAX_REASON = 300;
 const MEMBERS_REMEDY = "Start the members of the hub's cluster that hold it";
 

@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { FleetManager } from "../../../../../office/manager/index.ts";
-import { type Target, withLink } from "../../../client/connect.ts";
+import { serverList, type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
-import { CliError } from "../../../errors.ts";
+import { CliError, isUnreachable } from "../../../errors.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { watchCertificates } from "./certificates.ts";
 
@@ -25,3 +25,15 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
     return work(fleet);
   });
 }
+
+/** For `catch`. If no member of a cluster answers, the client's error names none of them. */
+export const namingMembers =
+  (to: Target) =>
+  (error: unknown): never => {
+    if (!(error instanceof CliError && error.cause instanceof Error && isUnreachable(error.cause)))
+      throw error;
+    const hosts = serverList(to.settings.url).map(({ host }) => host);
+    if (hosts.length < 2) throw error;
+    const advice = `Start the hub's members at ${hosts.join(", ")}, or check the network to them`;
+    throw new CliError(`${error.message}. ${advice}`, error.exitCode, error.cause);
+  };

@@ -10,6 +10,7 @@ import {
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
 import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";
+import { NoQuorum } from "../../../../../office/manager/health/member-problems.ts";
 
 type Gauge = readonly [
   help: string,
@@ -81,15 +82,16 @@ function addSensors(out: MetricsWriter, sensors: Sensors): void {
 
 /** An argument is null if it could not be read. */
 export function fleetMetrics(
-  fleet: StreamFleet | null,
+  fleet: StreamFleet | NoQuorum | null,
   requests: RequestCounts | null,
   sensors?: Sensors,
 ): string {
   const out = new MetricsWriter();
   out
     .metric("frond_fleet_complete", "gauge", "1 if the hub has reported on all devices.")
-    .add("", fleet?.gaps.length === 0);
-  if (fleet === null) return out.text();
+    .add("", !(fleet instanceof NoQuorum) && fleet?.gaps.length === 0);
+  if (fleet instanceof NoQuorum) addProblems(out, { problems: [fleet.problem], devices: [] });
+  if (fleet instanceof NoQuorum || fleet === null) return out.text();
   const counts = out.metric(
     "frond_devices",
     "gauge",
@@ -127,12 +129,18 @@ export function fleetMetrics(
 }
 
 /** The labels have no text of a device, which could create any number of series. */
-function addProblems(out: MetricsWriter, { problems, devices }: StreamFleet): void {
+function addProblems(
+  out: MetricsWriter,
+  { problems, devices }: Pick<StreamFleet, "problems" | "devices">,
+): void {
   const hub = out.metric("frond_fleet_problem", "gauge", "1 for each problem of the hub.");
-  for (const labels of new Set(
-    problems.map(({ code, subcode = code, remedy }) => labelSet({ code: subcode, remedy })),
-  ))
-    hub.add(labels, 1);
+  // With a series for each machine, the outages of a rolling restart do not add up to an alert.
+  const ofHub = problems.flatMap(
+    ({ code, subcode = code, remedy, servers }) =>
+      servers?.map((server_name) => labelSet({ code: subcode, remedy, server_name })) ??
+      labelSet({ code: subcode, remedy }),
+  );
+  for (const labels of new Set(ofHub)) hub.add(labels, 1);
   const own = out.metric("frond_device_problem", "gauge", "1 for each problem of a device.");
   const all = devices.flatMap(({ name, problems: found }) =>
     found.map(({ code, subcode = code, remedy }) => labelSet({ name, code: subcode, remedy })),

@@ -4,8 +4,9 @@ import { messageOf } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
 import type { RequestCounts, StreamFleet } from "../../../../../fleet/contract/rows.ts";
-import type { JetStreamApi } from "../../../../../office/manager/api.ts";
+import { ApiError, type JetStreamApi } from "../../../../../office/manager/api.ts";
 import { codeOf, FleetError } from "../../../../../office/manager/errors.ts";
+import { checkQuorum } from "../../../../../office/manager/health/member-problems.ts";
 import { readFleet } from "../../../../../office/manager/list.ts";
 import { RequestLists } from "../../../../../office/manager/history/lists.ts";
 import type { IsIgnored } from "../../../../../office/manager/readings/latest.ts";
@@ -73,8 +74,13 @@ export class Readings {
     this.lists = new RequestLists(api);
     this.requests = new Reading(() => this.#countRequests());
     this.fleet = new Reading(async () => {
-      const stream = await api.stream(COMMANDS_STREAM, false);
+      const stream = await api.stream(COMMANDS_STREAM, false).catch(async (error: unknown) => {
+        if (error instanceof ApiError) await checkQuorum(api, error, error);
+        throw error;
+      });
       if (stream === null) throw api.noStream(COMMANDS_STREAM);
+      // Without a quorum, the list would repeat its calls for longer than Prometheus waits.
+      await checkQuorum(api, stream);
       return readFleet(api, stream);
     });
   }

@@ -30,7 +30,7 @@ import { CliError, errorText } from "../../../errors.ts";
 import { bytes, commas, outLine, warn } from "../../../text/output.ts";
 import { safeJson } from "../../../text/peer-text.ts";
 import type { Selection } from "../selection.ts";
-import { withManager } from "./manager.ts";
+import { namingMembers, withManager } from "./manager.ts";
 import { withProgress } from "./progress.ts";
 import { ignoring } from "../readings/ignore.ts";
 import type { ServeFlags } from "./serve.ts";
@@ -125,7 +125,7 @@ async function inStreamsOrRoster(
     // A user of the system account gets one of these errors.
     const isOutside = found instanceof ApiError && ["NO_JETSTREAM", "DENIED"].includes(found.code);
     return isOutside ? found : inStreams(manager, found);
-  });
+  }).catch(namingMembers(to));
   if (fault === undefined) return;
   const unknown = `the devices are unknown: cannot read ${COMMANDS_STREAM}: ${fault.message}`;
   await inRoster().catch((error: unknown) => {

@@ -16,6 +16,7 @@ import { hostPort } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
 import type { JetStreamApi } from "../../../../../office/manager/api.ts";
+import { NoQuorum } from "../../../../../office/manager/health/member-problems.ts";
 import { Downloads } from "../readings/export.ts";
 import { ignoring } from "../readings/ignore.ts";
 import { readingViews } from "../readings/views.ts";
@@ -115,7 +116,7 @@ async function route(
   if (path === "/" || path === "/ui") return { status: 307, headers: { Location: "ui/" } };
   if (path === "/metrics") {
     const [fleet, requests, sensors] = await Promise.all([
-      readings.fleet.get().catch(() => null),
+      readings.fleet.get().catch((error: unknown) => (error instanceof NoQuorum ? error : null)),
       readings.requests.soon().catch(() => null),
       readings.sensors?.soon().catch(() => null),
     ]);
