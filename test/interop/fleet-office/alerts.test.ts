@@ -1,66 +1,14 @@
 /** The example rules, evaluated by promtool on what `frond fleet serve` reports about real faults. */
-import { doesNotMatch, equal, match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { EXAMPLES } from "../../server/monitored-site.ts";
 import { start } from "../../server/peers.ts";
-import {
-  frondCli,
-  frondServer,
-  installed,
-  runCli,
-  Running,
-  skipWithout,
-  until,
-} from "../servers.ts";
+import { frondCli, frondServer, Running, skipWithout, until } from "../servers.ts";
+import { checkAlerts, promtool } from "./alert-rules.ts";
 import { Office, startHub } from "./office.ts";
 import { addReadingsStream, ago, plant, stamped } from "./readings.ts";
-
-const promtool = installed("promtool");
-
-/** Each scrape lasts ten minutes. Checks that exactly these alerts fire at the end, with complete texts. */
-function checkAlerts(scrapes: readonly string[], alerts: readonly string[]): void {
-  const samples = scrapes.map(
-    (text) =>
-      new Map(
-        [...text.matchAll(/^(frond_.*) (\S+)$/gm)].map(([, series, value]) => [series, value]),
-      ),
-  );
-  const input_series = [...new Set(samples.flatMap((one) => [...one.keys()]))].map((series) => ({
-    series,
-    values: samples
-      .map((one) => (one.has(series) ? `${one.get(series)}+0x9` : "stale _x9"))
-      .join(" "),
-  }));
-  const eval_time = `${10 * scrapes.length - 1}m`;
-  const run = (checks: object) => {
-    const file = join(directory(), "alerts.test.json");
-    const tests = [{ interval: "1m", input_series, ...checks }];
-    writeFileSync(file, JSON.stringify({ rule_files: [join(EXAMPLES, "alerts.yml")], tests }));
-    const { code, out, err } = runCli(promtool, EXAMPLES, "test", "rules", file);
-    return { code, text: out + err };
-  };
-  const exp_samples = alerts.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 }));
-  const fired = run({
-    promql_expr_test: [
-      { expr: 'group by (alertname) (ALERTS{alertstate="firing"})', eval_time, exp_samples },
-    ],
-  });
-  equal(fired.code, 0, fired.text);
-  for (const alertname of alerts) {
-    // promtool prints the texts of an alert that it does not expect.
-    const texts =
-      run({ alert_rule_test: [{ alertname, eval_time }] })
-        .text.match(/Annotations:.*/g)
-        ?.join() ?? "";
-    match(texts, /summary=/);
-    doesNotMatch(texts, / {2}|="[ .]| "[,}]|no value/);
-  }
-}
 
 /** The authority has 20 days left, and the hub's certificate 2. */
 const CERTIFICATES = `key="-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"

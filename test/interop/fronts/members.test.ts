@@ -1,16 +1,93 @@
-/** The office notices a member that has stopped, though the others carry on. */
-import { doesNotMatch } from "node:assert/strict";
-import { test } from "node:test";
+/** The office names a member that has failed while the others carry on, until it is repaired. */
+import { ok } from "node:assert/strict";
+import { describe, test, type TestContext } from "node:test";
+import { promtool } from "../fleet-office/alert-rules.ts";
 import { natsServer, skipWithout } from "../servers.ts";
-import { eventually, FrontedFleet } from "./site.ts";
+import { cutRoutes, type Fault, fullDisk, skipWithoutMounts } from "./member-faults.ts";
+import { CLUSTERS, eventually, FrontedFleet, type Machine } from "./site.ts";
+import { Watch } from "./watch.ts";
 
-test("the list names a missing member", { skip: skipWithout(natsServer) }, async (t) => {
-  const fleet = await FrontedFleet.start(t, { devices: ["pump-1"] });
-  const list = () => fleet.run("frond --context acme fleet");
-  const warning = /no copy on acme-hub-3/;
-  doesNotMatch(await list(), warning);
-  await fleet.members[2]?.stop();
-  await eventually("the problem", async () => warning.test(await list()));
-  await fleet.members[2]?.start();
-  await eventually("its end", async () => !warning.test(await list()));
+const skip = skipWithout(natsServer, promtool);
+
+async function fill({ devices }: FrontedFleet, member: Machine, disk?: Fault): Promise<void> {
+  disk?.begin();
+  await eventually("a failed write", async () => {
+    await devices[0]?.publish(500);
+    return /no space left/.test(member.running.text);
+  });
+}
+
+async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promise<void> {
+  const noMounts = skipWithoutMounts();
+  const faults: { disks: Fault[]; routes?: Fault } = { disks: [] };
+  const prepare = async (fleet: FrontedFleet): Promise<void> => {
+    const [, second, third] = fleet.members as [Machine, Machine, Machine];
+    for (const one of noMounts ? [] : [second, third]) faults.disks.push(await fullDisk(t, one));
+    faults.routes = await cutRoutes(t, fleet, third);
+  };
+  const fleet = await FrontedFleet.start(t, { fronts, devices: ["pump-1"], prepare });
+  const [first, second, third] = fleet.members;
+  ok(first && second && third);
+  const watch = await Watch.start(fleet, first);
+  const atSecond = await Watch.start(fleet, second);
+  const restart = async (member: Machine): Promise<void> => {
+    if (member.isRunning) await member.stop();
+    await member.start();
+    await member.healthy();
+    await watch.isClear();
+  };
+
+  await t.test("a killed member", async () => {
+    await third.stop("SIGKILL");
+    await watch.shows("member_missing", third, /copy of FLEET_COMMANDS.*READINGS/);
+    await restart(third);
+  });
+
+  await t.test("a member that is cut off from the other two, from either side", async () => {
+    const inside = await Watch.start(fleet, third);
+    faults.routes?.begin();
+    await inside.fails(/acme-hub-3 cannot reach acme-hub-1, acme-hub-2.*check the routes/, third);
+    // Without fronts, the device may be linked to that member, and then counts as offline.
+    if (fronts.length > 0) await watch.shows("member_missing", third);
+    else await watch.scrape((text) => /member_missing.*acme-hub-3/.test(text));
+    faults.routes?.end();
+    await watch.isClear();
+    await inside.isClear();
+  });
+
+  await t.test("a frozen member", async () => {
+    second.running.child.kill("SIGSTOP");
+    await watch.shows("member_missing", second);
+    // A `serve` that is connected to that member learns nothing, and says so.
+    await atSecond.scrape((text) => /^frond_fleet_complete 0$/m.test(text));
+    second.running.child.kill("SIGCONT");
+    await watch.isClear();
+  });
+
+  await t.test("one full disk, and then two", { skip: noMounts }, async () => {
+    await fill(fleet, second, faults.disks[0]);
+    await watch.shows("member_missing", second, /READINGS.*After a full disk/);
+    await atSecond.shows("member_missing", second);
+    ok(!(await second.isHealthy()));
+    await fleet.catchesUp();
+
+    await fill(fleet, third, faults.disks[1]);
+    await watch.lists(1, (text) => /acme-hub-3 answer, but have elected no leader/.test(text));
+    for (const disk of faults.disks) disk.end();
+    await Promise.all([restart(second), restart(third)]);
+    await fleet.assertEachReadingOnce();
+  });
+
+  await t.test("a member that has been down since before the others started", async () => {
+    await Promise.all(fleet.members.map((member) => member.stop()));
+    await Promise.all([first.start(), second.start()]);
+    await watch.lists(0, (text) =>
+      /A member other than acme-hub-1, acme-hub-2 does not/.test(text),
+    );
+    await restart(third);
+  });
+}
+
+describe("faults of members", { concurrency: true }, () => {
+  for (const [title, fronts] of CLUSTERS) test(title, { skip }, (t) => faultsOfMembers(t, fronts));
 });

@@ -10,6 +10,11 @@ import { frondServer, natsServer, type Program, type Running, until } from "../s
 
 export const MEMBERS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 export const FRONTS = ["127.0.0.4", "127.0.0.5"];
+/** The two kinds of cluster, for the faults of members. */
+export const CLUSTERS = [
+  ["with fronts", FRONTS],
+  ["without fronts", []],
+] as const;
 
 type Json = ReturnType<typeof JSON.parse>;
 
@@ -32,13 +37,18 @@ export class Machine {
   readonly site: Site;
   readonly host: string;
   readonly folder: string;
-  readonly #program: Program;
+  program: Program;
 
   constructor(site: Site, host: string, program: Program, folder = host) {
     this.site = site;
     this.host = host;
     this.folder = folder;
-    this.#program = program;
+    this.program = program;
+  }
+
+  /** The server name of a member or front. */
+  get serverName(): string {
+    return /server_name: "?([\w-]+)/.exec(this.site.read(`${this.folder}/server.conf`))?.[1] ?? "";
   }
 
   get isRunning(): boolean {
@@ -50,7 +60,7 @@ export class Machine {
   }
 
   async start(): Promise<void> {
-    this.running = await this.site.start(this.folder, this.#program);
+    this.running = await this.site.start(this.folder, this.program);
   }
 
   async stop(signal: NodeJS.Signals = "SIGINT"): Promise<void> {
@@ -161,6 +171,13 @@ export class Device extends Machine {
   }
 }
 
+interface FleetOptions {
+  readonly fronts?: readonly string[];
+  readonly devices?: readonly string[];
+  /** Runs when the members and fronts are installed, and have not started yet. */
+  readonly prepare?: (fleet: FrontedFleet) => Promise<void> | void;
+}
+
 export class FrontedFleet {
   readonly site: Site;
   readonly members: Machine[];
@@ -171,13 +188,14 @@ export class FrontedFleet {
   /** Resolves when the devices are linked. With no fronts, it is an ordinary generated cluster. */
   static async start(
     t: TestContext,
-    { fronts = FRONTS, devices = ["pump-1", "pump-2"] } = {},
+    { fronts = FRONTS, devices = ["pump-1", "pump-2"], prepare }: FleetOptions = {},
   ): Promise<FrontedFleet> {
     const flag = fronts.length > 0 ? ["--front", ...fronts] : [];
     const fleet = new FrontedFleet(t, await Site.create(t, [...MEMBERS, ...flag].join(" ")));
     for (const host of fronts) fleet.addFront(host);
     const machines = [...fleet.members, ...fleet.fronts];
     for (const machine of machines) machine.install();
+    await prepare?.(fleet);
     await Promise.all(machines.map((machine) => machine.start()));
     await Promise.all(machines.map((machine) => machine.healthy()));
     await fleet.addDevices(...devices);
