@@ -48,6 +48,7 @@ export { findMistakes, mistakeWarnings } from "./mistakes/find.ts";
 export { onlySuggestsTls } from "./mistakes/schemes.ts";
 export { keepPorts } from "./reload/normalize.ts";
 export { permissionWarnings } from "./mistakes/logins.ts";
+export { monitoringHostChange } from "./reload/monitoring.ts";
 export { calloutInputsChanged, diffOptions } from "./reload/reload.ts";
 export type { OptionChange, OptionsDiff } from "./reload/block.ts";
 export { needsNewLink } from "./reload/leafnodes.ts";

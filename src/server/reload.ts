@@ -7,6 +7,7 @@ import {
   calloutInputsChanged,
   diffOptions,
   keepPorts,
+  monitoringHostChange,
   needsNewLink,
   remoteIdentity,
   type Options,
@@ -50,6 +51,7 @@ interface ReloadHost {
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
   checkRunning(): void;
+  monitorsOn(host: string): Promise<boolean>;
   useOptions(options: Options, origin: OptionsOrigin | null, check: Authenticate | null): void;
 }
 
@@ -65,6 +67,9 @@ export async function applyReload(
   const diff = diffOptions(before, options);
   const refusal = diff.refusals[0];
   if (refusal !== undefined) throw new StartError("NEEDS_RESTART", refusal);
+  const moved = monitoringHostChange(before, options);
+  if (moved !== null && !(await server.monitorsOn(moved.host)))
+    throw new StartError("NEEDS_RESTART", moved.refusal);
   checkReloadedAdvertise(options);
   operatorSettings(options, server.crypto, before.operator);
   // `useOptions` reads the certificates first, so that a bad file changes nothing.

@@ -477,6 +477,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     return gzipped(payload);
   }
 
+  monitorsOn(host: string): Promise<boolean> {
+    return this.#monitoring.listensOn(host);
+  }
+
   monitorState(): MonitorState {
     return this.#monitoring.state();
   }

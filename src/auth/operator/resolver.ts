@@ -64,11 +64,12 @@ export type HttpGet = (
 export class UrlResolver implements AccountResolver {
   readonly kind = "url";
   readonly #base: string;
-  readonly #get: HttpGet;
+  /** A reload replaces it, because it holds the TLS settings. */
+  get: HttpGet;
 
   constructor(url: string, get: HttpGet) {
     this.#base = url.endsWith("/") ? url : `${url}/`;
-    this.#get = get;
+    this.get = get;
   }
 
   /** Requests the base URL once. The server does not start if that fails. */
@@ -87,7 +88,7 @@ export class UrlResolver implements AccountResolver {
 
   #ask(account: string, later: (fetched: Fetched) => void): void {
     const url = this.#base + account;
-    this.#get(url, (answer) => {
+    this.get(url, (answer) => {
       if ("body" in answer) later({ ok: true, jwt: answer.body });
       else later({ ok: false, error: `could not fetch <"${redactedUrl(url)}">: ${answer.reason}` });
     });

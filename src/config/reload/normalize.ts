@@ -25,11 +25,9 @@ const kept = (port: number, old = 0): number => (port === -1 && old !== 0 ? old 
 
 /** Normalizes options, so that configurations with the same effect compare equal. */
 export function effective(options: Options): Options {
-  const { host, httpHost, leafnodes, websocket, mqtt } = options;
+  const { leafnodes, websocket, mqtt } = options;
   return {
     ...options,
-    httpHost: httpHost ?? host,
-
     leafnodes: { ...leafnodes, authorization: unlessEmpty(leafnodes.authorization) },
     mqtt:
       mqtt === null || mqtt.port === 0

@@ -20,6 +20,7 @@ import { startupLimitsLog, advancedLimitsLog, withoutStartupLimits } from "./lim
 import { diffCluster } from "./cluster.ts";
 import { diffGateway, diffMqtt, diffWebSocket } from "./listeners.ts";
 import { diffJetStream } from "./jetstream.ts";
+import { monitoringHostChange } from "./monitoring.ts";
 import { effective } from "./normalize.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
@@ -93,9 +94,8 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   for (const one of diffBlock(OPTIONS, before, after, WORDING)) {
     if (!SPECIAL.has(one.member)) diffMember(one, before, after, diff);
   }
-  // `http` and `https` set this member, which has no row of its own.
-  if ((before.httpPort || before.httpsPort) !== 0 && before.httpHost !== after.httpHost)
-    refuse("HTTPHost", before.httpHost, after.httpHost, diff);
+  const moved = monitoringHostChange(before, after);
+  if (moved?.isOtherAddress === true) diff.refusals.push(moved.refusal);
   const log = next.reloadBounds ? startupLimitsLog(old, next) : [];
   if (log.length > 0) diff.changes.push({ name: "bounds", log });
   diffTls(before.tls, after.tls, diff);

@@ -41,6 +41,7 @@ import type { AccountFacts } from "../../monitoring/index.ts";
 import type { SharedAccount } from "./accounts.ts";
 import { StorePreload } from "./store-preload.ts";
 import { validImports, type ValidImports } from "./token-imports.ts";
+import { reloadUrlResolver } from "./url-resolver.ts";
 import { expireLinks, updateLinks } from "./apply-claims.ts";
 import { ClaimsResponder } from "./claims-service.ts";
 import { inBackground, onEngine } from "../../leaf/runtime/background-errors.ts";
@@ -250,6 +251,7 @@ export class OperatorMode {
     if (this.#store !== null) this.#host.slices.add(this.#reloadStore(this.#store));
     this.#followOptions();
     if (this.#resolver instanceof MemoryResolver) this.#followPreload(this.#resolver);
+    if (this.#resolver instanceof UrlResolver) reloadUrlResolver(this.#resolver, this.#host);
     if (this.#store === null) this.#dropUntrusted();
   }
 

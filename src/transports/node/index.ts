@@ -1,7 +1,7 @@
 /** The exports of the Node transports: TCP, TLS, WebSocket, DNS and HTTP. */
 export { dialTcp, listenTcp, resolveHost } from "./tcp/tcp.ts";
 export type { Listener, ListenOptions } from "./tcp/tcp.ts";
-export { bind } from "./tcp/listen.ts";
+export { bind, isBoundTo } from "./tcp/listen.ts";
 export type { BoundAddress } from "./tcp/listen.ts";
 export { SocketWire, wireFromSocket } from "./tcp/socket-wire.ts";
 export type { Wire, WireHandler } from "../wire.ts";

@@ -37,6 +37,16 @@ export async function bind(server: Server, options: BindOptions): Promise<BoundA
   });
 }
 
+/** Whether `bind` would choose this address for the host. A name that does not resolve gives false. */
+export async function isBoundTo(bound: BoundAddress, host: string): Promise<boolean> {
+  if (isWildcard(host) || isWildcard(bound.host)) return isWildcard(host) && isWildcard(bound.host);
+  const address = await addressOf(host).catch(() => host);
+  if (isIP(address) === 0) return false;
+  const family = isIP(address) === 6 ? "ipv6" : "ipv4";
+  // The bound address has the shortest spelling, and a link-local one names its interface.
+  return new net.SocketAddress({ address, family }).address === bound.host.split("%")[0];
+}
+
 async function addressOf(host: string): Promise<string> {
   if (isIP(host) !== 0) return host;
   const all = await lookUp(host);
