@@ -4,17 +4,28 @@ import type { TestContext } from "node:test";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { repoPath } from "../support/root.ts";
 
+export interface Panel {
+  readonly type: string;
+  readonly title: string;
+  readonly targets: readonly { expr: string; legendFormat: string }[];
+}
+
 interface Dashboard {
   readonly templating: { readonly list: readonly { type: string; query: string }[] };
-  readonly panels: readonly { targets: readonly { expr: string; legendFormat: string }[] }[];
+  readonly panels: readonly Panel[];
 }
 
 export const EXAMPLES = repoPath("examples/monitoring");
 
 export const example = (name: string): string => readFileSync(`${EXAMPLES}/${name}`, "utf8");
 
-export const grafanaDashboard = (): Dashboard =>
-  JSON.parse(example("grafana-dashboard.json")) as Dashboard;
+/** `panels` show single servers. The rows below them have the panels of a fleet and of its fronts. */
+export function grafanaDashboard(): Dashboard & { readonly fleetPanels: readonly Panel[] } {
+  const { templating, panels } = JSON.parse(example("grafana-dashboard.json")) as Dashboard;
+  const firstRow = panels.findIndex(({ type }) => type === "row");
+  const fleetPanels = panels.slice(firstRow).filter(({ type }) => type !== "row");
+  return { templating, panels: panels.slice(0, firstRow), fleetPanels };
+}
 
 /** A hub and a leaf node, each with a spool for the other. The leaf node has a mirror and a login that expires. */
 export async function startServers(t: TestContext): Promise<Server[]> {
