@@ -23,6 +23,7 @@ import { checkHub, type Examine, type Verdict } from "./hub-checks.ts";
 import { hasPrivilegedPort } from "./install/listeners.ts";
 import { ACCOUNTS } from "./install/revocations.ts";
 import type { FleetAccount } from "./office.ts";
+import { OfficePositions, type Sources } from "./office-positions.ts";
 import { loadPacked, unpackedWarnings } from "./packed-config.ts";
 import { type Hub, hubName, isCluster, machinesOf, type Plan } from "./plan.ts";
 import {
@@ -37,6 +38,7 @@ export interface HubArchive {
   readonly hub: Hub;
   readonly files: Files;
   readonly loaded: LoadedOptions;
+  readonly positions: OfficePositions;
 }
 
 /** Windows allows no colon in a file name. */
@@ -67,13 +69,15 @@ export function hubArchives(
       ...accountsFile(account),
       ...certificates,
     };
-    const loaded = loadPacked(kind, files, { [SERVER_CONF]: [source, shared] });
+    const sources: Sources = { [SERVER_CONF]: [[source, shared]] };
+    const loaded = loadPacked(kind, files, sources);
     if (isCluster(record) && loaded.options.cluster === null)
       throw new SetupError(
         `${source} has no cluster block, so its machines would be separate hubs`,
       );
     const unit = packedUnit(record, hub, hasPrivilegedPort(loaded.options));
-    return { hub, files: { ...files, [UNIT]: unit }, loaded };
+    const positions = new OfficePositions(files, sources);
+    return { hub, files: { ...files, [UNIT]: unit }, loaded, positions };
   });
 }
 
@@ -95,20 +99,19 @@ export function checkArchives(
     current.map(({ hub, loaded }) => checkHub(record, hub, loaded.options, device.options)),
     current.map(checkFiles),
     examined,
-  ].flatMap((ofAll) => current.map(({ hub }, i) => ({ file: confOf(hub), verdict: ofAll[i] })));
-  verdicts.push({
-    file: "device.conf",
-    verdict: { refusals: [], warnings: deviceDoubts(record, device.options) },
-  });
+  ].flatMap((ofAll) => current.map((archive, i) => ({ archive, verdict: ofAll[i] })));
   const all = (kind: keyof Verdict): string[] => [
     ...new Set(
       verdicts.flatMap(
-        ({ file, verdict }) =>
-          verdict?.[kind].map((text) => printable(`${folder.path(file)}: ${text}`)) ?? [],
+        ({ archive, verdict }) =>
+          verdict?.[kind].map((text) => printable(archive.positions.named(text))) ?? [],
       ),
     ),
   ];
-  return { refusals: all("refusals"), warnings: all("warnings") };
+  const doubts = deviceDoubts(record, device.options).map((text) =>
+    printable(`${folder.path("device.conf")}: ${text}`),
+  );
+  return { refusals: all("refusals"), warnings: [...all("warnings"), ...doubts] };
 }
 
 /** A mistake in the devices' files must not delay a revocation, so the generated texts then stand in. */

@@ -4,7 +4,6 @@ import { clusteringFault } from "../../config/checks/jetstream.ts";
 import {
   ConfigError,
   type ConfigHost,
-  type ConfigProblem,
   formatProblem,
   loadConfig,
   type LoadedOptions,
@@ -17,9 +16,7 @@ import { isBareName } from "../../config/path-options.ts";
 import { includePaths, nodeHost } from "../../server/node/host.ts";
 import { SetupError } from "./errors.ts";
 import { type Files, isManaged, type Manifest, SERVER_CONF } from "./archive.ts";
-
-/** By the name in the archive, the office's file from which it was made, and that file's text. */
-export type Sources = Readonly<Record<string, readonly [path: string, text: string]>>;
+import { OfficePositions, type Sources } from "./office-positions.ts";
 
 export const packedHost = (files: Files): ConfigHost => ({
   ...includePaths(posix),
@@ -39,22 +36,18 @@ export function loadPacked(
   sources: Sources = {},
 ): LoadedOptions {
   const host = packedHost(files);
-  const atSource = (problem: ConfigProblem): ConfigProblem => {
-    const [file, text] = sources[problem.file] ?? [];
-    if (file === undefined || text === undefined) return problem;
-    const added = files[problem.file]?.split(text)[0]?.split("\n").length ?? 1;
-    return { ...problem, file, line: Math.max(0, problem.line - added + 1) };
-  };
+  const positions = new OfficePositions(files, sources);
   try {
     const loaded = (kind === "member" ? loadNatsServerConfig : loadConfig)(host, SERVER_CONF);
     const allowed = kind === "member" && clusteringFault(loaded.options);
     const fault = validateOptions(loaded.options).find((one) => one !== allowed);
-    if (fault !== undefined) throw new SetupError(`the ${kind} would not start: ${fault}`);
+    if (fault !== undefined)
+      throw new SetupError(positions.named(`the ${kind} would not start: ${fault}`));
     return loaded;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new SetupError(
-      error.errors.map((problem) => formatProblem(atSource(problem))).join("\n"),
+      error.errors.map((problem) => positions.named(formatProblem(problem))).join("\n"),
     );
   }
 }

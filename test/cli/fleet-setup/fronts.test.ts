@@ -158,7 +158,7 @@ test("a fault in front.conf is reported under that name", async () => {
   const office = await Office.with("xy");
   const original = office.read("front.conf");
   office.write("front.conf", original.replace(', ca_file: "ca.pem"', ""));
-  await rejects(office.change(""), /front\.conf: .*route port .* is open/);
+  await rejects(office.change(""), /front\.conf:\d+:\d+: .*route port .* is open/);
   for (const [line, warning] of [
     ["no_advertise: true", /front\.conf: .*no_advertise/],
     [/^jetstream .*/m, /front\.conf: .*domain: hub/],

@@ -1,12 +1,7 @@
 /** The loaded configuration of one group, or of the devices in no group. */
 import { X509Certificate } from "node:crypto";
 import { posix } from "node:path";
-import {
-  formatProblem,
-  type LoadedOptions,
-  mistakeWarnings,
-  type Options,
-} from "../../../config/index.ts";
+import { formatProblem, mistakeWarnings, type Options } from "../../../config/index.ts";
 import { parseText } from "../../../config/language/parser.ts";
 import { namedFiles } from "../../../config/named-files.ts";
 import { messageOf } from "../../../core/index.ts";
@@ -17,6 +12,7 @@ import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "../
 import { SetupError } from "../errors.ts";
 import type { FleetFolder } from "../folder.ts";
 import { authorityFile, trustedAuthorities } from "../office.ts";
+import { OfficePositions, type Sources } from "../office-positions.ts";
 import { loadPacked, packedHost, unpackedWarnings } from "../packed-config.ts";
 import { type Hub, hubUrls } from "../plan.ts";
 import { readChangeFile } from "../signing.ts";
@@ -49,17 +45,25 @@ export class GroupConfig {
   readonly configKeys: readonly string[];
   /** The other files that the text names, except the device's own login. */
   readonly files: Files;
-  readonly #folder: FleetFolder;
-  readonly #ownLines: number;
 
   /** Throws if a device could not use the files. */
   constructor(folder: FleetFolder, shared: Shared, group: Group | null) {
     const own = group === null ? "" : readGroupFile(folder, group);
-    this.#folder = folder;
-    this.#ownLines = own.split("\n").length - 1;
     this.group = group;
     this.text = own + shared.text;
-    const { options, warnings, origin } = this.#load(shared.ports);
+    const files = {
+      [SERVER_CONF]: deviceServerConf(folder.record, "device", shared.ports),
+      [DEVICE_CONF]: this.textOf(ANY_DEVICE),
+    };
+    const sources: Sources = {
+      [SERVER_CONF]: [[folder.path("device-ports.conf"), shared.ports]],
+      [DEVICE_CONF]: [
+        ...(group === null ? [] : [[folder.path(group.conf), own] as const]),
+        [folder.path("device.conf"), shared.text],
+      ],
+    };
+    const positions = new OfficePositions(files, sources);
+    const { options, warnings, origin } = loadPacked("device", files, sources);
     this.configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
     if (this.configKeys.length === 0)
       throw new SetupError(
@@ -74,7 +78,7 @@ export class GroupConfig {
     const packed = [DEVICE_CREDS, ...Object.keys(this.files).map((name) => `${MANAGED}/${name}`)];
     this.warnings = [
       ...[...warnings.map(formatProblem), ...mistakeWarnings(origin.places)].map((text) =>
-        this.#atSources(text),
+        positions.rewrite(text),
       ),
       ...missedChanges(folder, options),
       ...unpackedWarnings(options, packed, "each device"),
@@ -85,44 +89,6 @@ export class GroupConfig {
   /** The text that `issue` packs and `push` signs. */
   textOf(device: string): string {
     return this.group === null ? this.text : boundTo(this.text, device);
-  }
-
-  #load(ports: string): LoadedOptions {
-    const folder = this.#folder;
-    const files = {
-      [SERVER_CONF]: deviceServerConf(folder.record, "device", ports),
-      [DEVICE_CONF]: this.textOf(ANY_DEVICE),
-    };
-    try {
-      return loadPacked("device", files, {
-        [SERVER_CONF]: [folder.path("device-ports.conf"), ports],
-        ...(this.group === null && { [DEVICE_CONF]: [folder.path("device.conf"), this.text] }),
-      });
-    } catch (error) {
-      if (this.group === null || !(error instanceof SetupError)) throw error;
-      throw new SetupError(
-        error.message
-          .split("\n")
-          .map((line) => this.#atSources(line))
-          .join("\n"),
-      );
-    }
-  }
-
-  /** Turns a message's positions in the joined text into those in the office's files. */
-  #atSources(message: string): string {
-    const [path, { group }] = [this.#folder.path("device.conf"), this];
-    if (group === null || !message.includes(DEVICE_CONF))
-      return message.replace(DEVICE_CONF, () => path);
-    const placeOf = (line: number): string =>
-      line > this.#ownLines
-        ? `${path}:${line - this.#ownLines}`
-        : `${this.#folder.path(group.conf)}:${line}`;
-    return message
-      .replace(`error parsing include file '${DEVICE_CONF}', `, "")
-      .replaceAll(/config\/device\.conf:(\d+)|on line (\d+)/g, (_, at?: string, on?: string) =>
-        at === undefined ? `at ${placeOf(Number(on))}` : placeOf(Number(at)),
-      );
   }
 }
 

@@ -4,7 +4,14 @@ import { isFront, type Options } from "../../../config/index.ts";
 import { namedFiles, neededFiles } from "../../../config/named-files.ts";
 import { messageOf, printable } from "../../../core/index.ts";
 import type { Login } from "../../../server/fleet/trial-login.ts";
-import { type Archive, DEVICE_CONF, DEVICE_CREDS, isManaged, MANIFEST } from "../archive.ts";
+import {
+  type Archive,
+  DEVICE_CONF,
+  DEVICE_CREDS,
+  isManaged,
+  MANIFEST,
+  type Manifest,
+} from "../archive.ts";
 import { refuse, SetupError, type Warn } from "../errors.ts";
 import { loadPacked } from "../packed-config.ts";
 import type { Layout } from "./layout.ts";
@@ -21,6 +28,8 @@ const UNCHANGED = "nothing was installed";
 export interface Service {
   /** Before the installation. `offline` means that nothing can start, as while an image is built. */
   readonly state: "running" | "stopped" | "offline";
+  /** The archive that the machine's other unit has, and its folder. */
+  readonly neighbour?: { readonly dir: string; readonly manifest: Manifest } | null;
   /** Makes the server use the files, and says how. Rejects if it does not start. */
   start(options: Options, mayReload: boolean): Promise<string>;
   /** Starts the server at each boot. */
@@ -81,7 +90,7 @@ export async function checkInstall(
   const options = plan.after.loaded?.options ?? optionsOf(archive);
   if (plan.occupant !== null && !isForced)
     throw new SetupError(occupiedText(layout, plan, archive));
-  const ports = await checkPorts(machine, plan, options, isDevice);
+  const ports = await checkPorts(machine, plan, options, archive.manifest);
   refuse(UNCHANGED, [...plan.refusals, ...checkFiles(machine, plan), ...ports], isForced, warn);
   // A trial without the files of a container would prove nothing.
   const canLogIn = neededFiles(options).every(
@@ -139,18 +148,33 @@ function checkFiles({ service, warn }: Machine, { before, after }: InstallPlan):
   });
 }
 
+/** A fleet's members and fronts all have the same ports, so other ports cannot help. */
+function mixUpText(
+  neighbour: NonNullable<Service["neighbour"]> | null,
+  wanted: Manifest,
+): string | null {
+  if (neighbour === null || !areMachinesOfOneFleet(neighbour.manifest, wanted)) return null;
+  return `The ports are in use, and ${neighbour.dir} has ${describe(neighbour.manifest)}. This archive is for ${describe(wanted)}, which needs a machine of its own. Install it there, or take this machine's archive`;
+}
+
+const areMachinesOfOneFleet = (a: Manifest, b: Manifest): boolean =>
+  a.account === b.account && a.name !== b.name && a.kind !== "device" && b.kind !== "device";
+
 /** Returns refusals. It only warns if the server will start elsewhere or later, or may hold the port itself. */
 async function checkPorts(
   { service, warn }: Machine,
   { before: { loaded } }: InstallPlan,
   options: Options,
-  isDevice: boolean,
+  manifest: Manifest,
 ): Promise<string[]> {
   const own = loaded === null || service?.state === "stopped" ? [] : listenersOf(loaded.options);
   const added = listenersOf(options).filter((wanted) => !own.some((one) => covers(one, wanted)));
-  const texts = (await takenAmong(added)).map((listener) =>
-    takenText(listener, isDevice, isFront(options)),
-  );
+  const taken = await takenAmong(added);
+  const mixUp = taken.length > 0 ? mixUpText(service?.neighbour ?? null, manifest) : null;
+  const texts =
+    mixUp === null
+      ? taken.map((listener) => takenText(listener, manifest.kind === "device", isFront(options)))
+      : [mixUp];
   if (service?.state === "stopped" || (service?.state === "running" && loaded !== null))
     return texts;
   for (const text of texts) warn(text);

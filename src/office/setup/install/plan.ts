@@ -19,7 +19,7 @@ import {
   SERVER_CONF,
   UNIT,
 } from "../archive.ts";
-import type { Layout } from "./layout.ts";
+import { Layout } from "./layout.ts";
 import { lostSettings } from "./lost-settings.ts";
 import { MachineConfig } from "./machine-config.ts";
 import { ACCOUNTS, lostRevocations } from "./revocations.ts";
@@ -52,6 +52,13 @@ function textOf(layout: Layout, name: string): string {
   const content = layout.read(name);
   return content === null ? "" : textOfFile(content);
 }
+
+/** Null if the folder has no installed archive, or cannot be read. */
+export const installedIn = (dir: string): { dir: string; manifest: Manifest } | null =>
+  querySystem(
+    () => ({ dir, manifest: readManifest(textOf(new Layout(dir), MANIFEST)).manifest }),
+    null,
+  );
 
 /** With `goesBack`, an older archive's `server.conf` replaces that of a newer one. */
 export function planInstall(archive: Archive, layout: Layout, goesBack = false): InstallPlan {

@@ -1,4 +1,5 @@
 /** Runs those checks of the doctor on a fleet's hub that need no file of its machines. */
+import { type Place, placeText } from "../../../../../config/config-error.ts";
 import { findMistakes } from "../../../../../config/index.ts";
 import type { Examine } from "../../../../../office/setup/hub-checks.ts";
 import { checkCluster } from "../../doctor/cluster.ts";
@@ -11,6 +12,12 @@ import { checkPair } from "../../doctor/server.ts";
 
 const textOf = ({ problem, why, fix }: Partial<Finding>): string =>
   [problem, why, fix].filter(Boolean).join("; ");
+
+const placed = (place: Place | null, text: string): string =>
+  place === null || place.line === 0 ? text : `${placeText(place)}: ${text}`;
+
+const placedText = (finding: Omit<Finding, "severity" | "why"> & { why?: string }): string =>
+  placed(finding.place, textOf(finding));
 
 export const examineHubs: Examine = (configs, ofDevice) => {
   const device = new Examination("device.conf", ofDevice);
@@ -41,10 +48,12 @@ export const examineHubs: Examine = (configs, ofDevice) => {
     checkDomainPair(device, hub);
   }
   return hubs.map(({ loaded: { warnings, origin }, openings, findings }) => ({
-    refusals: harmful.filter((one) => openings.includes(one) || findings.includes(one)).map(textOf),
+    refusals: harmful
+      .filter((one) => openings.includes(one) || findings.includes(one))
+      .map(placedText),
     warnings: [
-      ...warnings.map(({ message }) => message),
-      ...findMistakes(origin.places).map(textOf),
+      ...warnings.map((one) => placed(one, one.message)),
+      ...findMistakes(origin.places).map(placedText),
       ...findings.filter((one) => one.severity !== "note" && !harmful.includes(one)).map(textOf),
     ],
   }));

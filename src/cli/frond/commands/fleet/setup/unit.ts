@@ -19,6 +19,7 @@ import {
   type Manifest,
   UNIT,
 } from "../../../../../office/setup/archive.ts";
+import { installedIn } from "../../../../../office/setup/install/plan.ts";
 import type { Service } from "../../../../../office/setup/install/install.ts";
 import { hasPrivilegedPort } from "../../../../../office/setup/install/listeners.ts";
 import { Layout } from "../../../../../office/setup/install/layout.ts";
@@ -47,6 +48,7 @@ export class ServerUnit implements Service {
   readonly name: "frond" | "nats-server";
   readonly layout: Layout;
   readonly state: Service["state"];
+  readonly neighbour: ReturnType<typeof installedIn>;
   readonly #wasStarting: boolean;
   /** The earlier texts of the unit's files. Null until `start` has run. */
   #replaced: Map<string, string | null> | null = null;
@@ -68,6 +70,7 @@ export class ServerUnit implements Service {
     this.name = usesNats ? "nats-server" : "frond";
     const [dir, state] = [`/etc/${name}`, `/var/lib/${name}`];
     this.layout = new Layout(dir, { state, workingDirectory: usesNats ? dir : state, owner: user });
+    this.neighbour = installedIn(usesNats ? "/etc/frond" : "/etc/nats");
     const { isOk, text } = run("systemctl", "is-active", this.name);
     this.state = existsSync("/run/systemd/system") ? (isOk ? "running" : "stopped") : "offline";
     this.#wasStarting = text === "activating";
