@@ -3,6 +3,7 @@
  * connection must hear the receipt of a status that the old link has sent.
  */
 import { type LeafState, type Link, type Millis, utf8ToLatin1 } from "../../core/index.ts";
+import { failuresText } from "../contract/failures.ts";
 import { inboxPrefix, resultSubject } from "../contract/names.ts";
 import type { Device } from "../device/device.ts";
 import type { HubLink } from "../device/hub-link.ts";
@@ -44,6 +45,8 @@ export class Proof {
   #earlierReceipt = "";
   /** The old link's receipts during the current login. */
   #receipts: string[] = [];
+  /** The last failure at each address of the current list. */
+  readonly #failures = new Map<string, string>();
 
   constructor(device: Device, hub: HubLink, addresses: readonly Address[]) {
     this.#device = device;
@@ -66,7 +69,8 @@ export class Proof {
     if (needsReceipt && this.#hub.lastReceipt === this.#earlierReceipt)
       return isLate ? NO_RECEIPT : null;
     if (step.name === "confirming") {
-      if (list.length === 1) return { kind: "failed", reason: `${address.text}: ${step.reason}` };
+      this.#failures.set(address.text, step.reason);
+      if (list.length === 1) return { kind: "failed", reason: failuresText(this.#failures) };
       list.shift();
       this.#enter({ name: "pausing" }, RETRY_PAUSE);
     } else if (step.name !== "pausing") this.#advanceTrial(step.name, step.trial, isLate);
@@ -117,6 +121,7 @@ export class Proof {
   #pass(): void {
     this.close();
     this.#lists.shift();
+    this.#failures.clear();
     this.#enter({ name: "pausing" }, 0);
   }
 

@@ -9,6 +9,7 @@ import {
   type Millis,
   printable,
 } from "../../core/index.ts";
+import { failuresText } from "../../fleet/contract/failures.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { NodeCrypto } from "../node/crypto.ts";
@@ -63,6 +64,8 @@ export class TrialLogin {
   #remote: Remote | null = null;
   /** The causes of the failed attempts at each address that has retries left. */
   readonly #failures = new Map<string, DialCause[]>();
+  /** The last error at each address. */
+  readonly #reasons = new Map<string, string>();
   #counted: DialFailure | null = null;
   #failed: Login = { outcome: "unanswered", address: "", reason: "the hub did not answer in time" };
 
@@ -117,6 +120,7 @@ export class TrialLogin {
       if (causes.filter((one) => one === cause).length < retriesAfter(failure, remote))
         causes.push(cause);
       else this.#failures.delete(address);
+      this.#reasons.set(address, printable(remote.lastErrorText));
       const outcome = isRefused(failure) ? "refused" : "unanswered";
       if (outcome === "refused" || this.#failed.outcome !== "refused")
         this.#failed = { outcome, address, reason: printable(remote.lastErrorText) };
@@ -133,11 +137,18 @@ export class TrialLogin {
         if (remote.state === "up" && (await this.#staysUp(remote, inspection)))
           return { outcome: "accepted", address: addressOf(remote.currentUrl), reason: "" };
         const timeout = remote.wireTraffic.in.wire > 0 ? HANDSHAKE_TIMEOUT : SILENCE_TIMEOUT;
-        if (this.checkFailure() !== null || clock.now() - began > timeout) return this.#failed;
+        if (this.checkFailure() !== null || clock.now() - began > timeout)
+          return this.#withOtherAddresses(this.#failed);
       }
     } finally {
       await this.server.stop();
     }
+  }
+
+  #withOtherAddresses(login: Login): Login {
+    const others = [...this.#reasons].filter(([address]) => address !== login.address);
+    if (others.length === 0) return login;
+    return { ...login, reason: `${login.reason}; at ${printable(failuresText(others))}` };
   }
 
   /** A hub can still close a link with an error after its handshake. */

@@ -38,6 +38,16 @@ for (const [name, line, fleet] of [
   });
 }
 
+test("a refusal names the error at each address", async (t) => {
+  const hosts = ["old", "dead", "silent"];
+  const managed = await ManagedSite.online(t, {}, { hosts, remote: "no_randomize: true" });
+  const outcome = await managed.outcome(
+    await managed.send(sign(1, { hosts, login: "pump:wrong" })),
+  );
+  match(outcome, /tls:\/\/old:7422: [^;]*(refus|reject).*; tls:\/\/dead:7422: [^;]*refused/);
+  match(outcome, /; tls:\/\/silent:7422: [^;]*timed out/);
+});
+
 const MISTAKES: readonly (readonly [Parts, RegExp])[] = [
   [{ hosts: ["dead"] }, /tls:\/\/dead:7422: .*refused/],
   [{ hosts: ["old", "new", "dead"] }, /tls:\/\/dead/],

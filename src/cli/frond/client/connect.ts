@@ -19,11 +19,12 @@ import type { ContextSettings } from "./context-store.ts";
 import { ContextStore, applyGlobals, emptySettings, readContextFile } from "./context-store.ts";
 import { authenticators, tlsPath, withNscProfile } from "./credentials.ts";
 import { redactedUrl } from "../../../core/index.ts";
-import { CliError, errorText } from "../errors.ts";
+import { failuresText } from "../../../fleet/contract/failures.ts";
+import { CliError, errorText, isUnreachable } from "../errors.ts";
 import type { Globals } from "../globals.ts";
 import { readGlobals } from "../globals.ts";
 import { log } from "../text/output.ts";
-import { reportRefusals } from "./connect-errors.ts";
+import { failuresBefore, onFailedReconnect, reportRefusals } from "./connect-errors.ts";
 import { isOpenPort, tlsRefusal } from "./tls-probe.ts";
 import { connectOverTcp, nodeTlsOptions } from "../../../server/node/client-transport.ts";
 import { FROND_VERSION } from "../../../leaf/runtime/version.ts";
@@ -31,6 +32,8 @@ import { FROND_VERSION } from "../../../leaf/runtime/version.ts";
 const RECONNECT_DELAY_MS = 500;
 /** If connecting takes longer than this, probe the server for a TLS error. */
 const SILENCE_MS = 700;
+/** The limit on the different failures that are logged during one outage. */
+const MAX_LOGGED = 100;
 
 /** Flags, environment and context of one command, resolved. */
 export interface Target {
@@ -62,11 +65,14 @@ export class Link {
   #error: Error | undefined;
   #closing = false;
   readonly #waiters = new Set<(error: Error) => void>();
+  /** The failures that were logged since the connection was lost. */
+  readonly #logged = new Set<string>();
 
   constructor(nc: NatsConnection, to: Target) {
     this.nc = nc;
     this.target = to;
     void this.#watch();
+    onFailedReconnect(nc, (server, error) => this.#logOnce(`${server}: ${serverFailure(error)}`));
   }
 
   /** The URL of the connected server. */
@@ -114,6 +120,12 @@ export class Link {
     for await (const status of this.nc.status()) this.#onStatus(status);
   }
 
+  #logOnce(failure: string): void {
+    if (this.#closing || this.#logged.has(failure) || this.#logged.size >= MAX_LOGGED) return;
+    this.#logged.add(failure);
+    log(`>>> Cannot reconnect to ${failure}`);
+  }
+
   #onStatus(status: Status): void {
     if (this.#closing) return;
     const { trace } = this.target.globals;
@@ -125,7 +137,8 @@ export class Link {
       this.#waiters.clear();
     } else if (status.type === "disconnect") {
       log(`>>> Disconnected from ${status.server}, will attempt reconnect`);
-    } else if (trace && status.type === "reconnect") {
+    } else if (status.type === "reconnect" && (trace || this.#logged.size > 0)) {
+      this.#logged.clear();
       log(`>>> Reconnected to ${status.server}`);
     } else if (trace && status.type === "update") {
       log(`>>> Discovered new servers: ${(status.added ?? []).join(", ")}`);
@@ -299,10 +312,20 @@ function webSockets(tls: TlsOptions | undefined, tlsName: string | undefined): W
   };
 }
 
+/** Scripts match the beginning, which is the last server's error. All servers follow if their errors differ. */
 function connectFailure(error: unknown): string {
   const text = errorText(error);
-  return /^(?:nats|tls):/.test(text) ? text : `nats: ${text}`;
+  const last = /^(?:nats|tls):/.test(text) ? text : `nats: ${text}`;
+  const all = [...failuresBefore(error)];
+  if (all.every(([, one]) => errorText(one) === text)) return last;
+  return `${last} (${failuresText(all.map(([server, one]) => [server, serverFailure(one)]))})`;
 }
+
+/** For one server, the system's error says more than "no servers available". */
+const serverFailure = (error: unknown): string =>
+  error instanceof Error && isUnreachable(error)
+    ? error.message
+    : errorText(error).replace(/^nats: /, "");
 
 function firstScheme(servers: string): string {
   return serverList(servers)[0]?.protocol.replace(":", "") ?? "nats";
