@@ -48,7 +48,8 @@ const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, str
   missing_permission: "Grant its login the subjects in docs/fleet-reference.md#permissions",
   oversized_command:
     'Raise the device\'s max_payload, or delete the command with "frond fleet cancel ID" or "frond fleet push --force"',
-  not_added: 'Run "frond fleet add NAME", or revoke its login and run "frond fleet forget NAME"',
+  not_added:
+    'If a member of the hub\'s cluster is down, start it. Otherwise run "frond fleet add NAME", or revoke its login and run "frond fleet forget NAME"',
   store_failed: DISK,
   queue_full: "Start the programs that handle its commands, or raise fleet { max_bytes }",
   excluded_subject: "Allow the subject in the device's fleet { subjects } and import lists",
@@ -161,7 +162,8 @@ export const problemOf = (
 export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   missing_permission: "The device's login lacks a permission that the fleet needs",
   oversized_command: "A message above the device's `max_payload` has closed its link",
-  not_added: "The device has connected, but has no consumer and gets no commands",
+  not_added:
+    "The device gets no commands, because it has no consumer, or the consumer's cluster member is down",
   store_failed: "The device cannot write its queue",
   queue_full: "The device's queue is full, so further commands stay at the hub",
   excluded_subject:

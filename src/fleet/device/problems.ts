@@ -64,6 +64,8 @@ export class Problems {
       this.#hasSeenConsumer || queue.state.stream !== ""
         ? '"frond fleet" shows whether it is offline or deleted'
         : 'unless it is offline, it needs "frond fleet add"';
+    const member =
+      hub !== null && isCluster(hub.link) ? ", or the consumer's cluster member is down" : "";
     const { failing, waiting } = this.#dispatcher;
     const [[refused], { unanswerable }] = [waiting.refused, waiting];
     const twin = host.twin();
@@ -74,7 +76,10 @@ export class Problems {
         this.hasSeenOversize &&
           `loses its link to a message above its max_payload of ${host.maxPayload()}`,
       ],
-      ["not_added", lacksConsumer && `finds no consumer at the hub: ${advice}${isolation}`],
+      [
+        "not_added",
+        lacksConsumer && `finds no consumer at the hub${member}: ${advice}${isolation}`,
+      ],
       ["store_failed", queue.error && `cannot store commands: ${queue.error}`],
       ["queue_full", queue.isFull && "has a full command queue"],
       [

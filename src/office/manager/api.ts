@@ -67,18 +67,12 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
     CODES.maxStreams,
     "A fleet needs two streams, and a third for requests: raise the account's limit on streams",
   ],
-  [
-    CODES.noStorage,
-    "Raise the account's limit on disk storage, or give a lower --max-bytes or --replicas",
-  ],
+  [CODES.noStorage, "Raise the account's limit on disk storage"],
   [CODES.accountFull, PRUNE],
   [CODES.storeFailed, PRUNE],
-  [CODES.maxBytesTooLarge, "Give a lower --max-bytes"],
-  [
-    CODES.subjectsOverlap,
-    "Another stream stores these subjects: change it, or choose others with --subjects",
-  ],
-  [CODES.noPeers, "Start all members of the hub's cluster, or give a lower --replicas"],
+  [CODES.maxBytesTooLarge, "Raise the account's limit on the size of a stream"],
+  [CODES.subjectsOverlap, "Another stream stores these subjects: change it"],
+  [CODES.noPeers, "Start all members of the hub's cluster"],
 ]);
 
 /** Names the temporary consumers of `scan`. It sorts last, so that they do not shift the pages of a list. */

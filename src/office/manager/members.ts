@@ -97,7 +97,7 @@ export async function addDevices(
   const report: AddReport = { added: [...added], existing, updated: [], notes: [] };
   if (isLarge && flags.replicas === undefined && added.size > 0)
     report.notes.push(
-      `The fleet has more than ${counted(MAX_REPLICATED, "device")}, so the new consumers have one replica (see --replicas)`,
+      `The fleet has more than ${counted(MAX_REPLICATED, "device")}, so the new consumers have one replica (see --replicas of "frond fleet add")`,
     );
   if (replicas !== wantedReplicas && added.size > 0)
     report.notes.push(

@@ -260,6 +260,19 @@ const PROBLEMS: [string, string[], Partial<Parameters<typeof deviceRow>[1]>][] =
   ["has sent no JSON", ["unreadable_status"], { report: { time: at(0), status: null } }],
 ];
 
+test("the remedy of not_added begins with a member that is down, if the device has a consumer", () => {
+  const { problems } = deviceRow("a", {
+    consumer: online,
+    ...says(NOT_ADDED),
+    config,
+    now: at(10),
+  });
+  deepEqual(
+    problems.map(({ code, remedy }) => [code, /^If a member .* is down/.test(remedy)]),
+    [["not_added", true]],
+  );
+});
+
 for (const [what, codes, sources] of PROBLEMS) {
   test(`a device that ${what} has ${codes.join(" and ") || "no problem"}`, () => {
     const { problems } = deviceRow("a", {

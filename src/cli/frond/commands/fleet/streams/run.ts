@@ -31,6 +31,7 @@ import { bytes, commas, outLine, warn } from "../../../text/output.ts";
 import { safeJson } from "../../../text/peer-text.ts";
 import type { Selection } from "../selection.ts";
 import { namingMembers, withManager } from "./manager.ts";
+import { advising, OF_ADD, OF_INIT } from "./flag-advice.ts";
 import { withProgress } from "./progress.ts";
 import { ignoring } from "../readings/ignore.ts";
 import type { ServeFlags } from "./serve.ts";
@@ -42,7 +43,7 @@ const VERBS = { created: "Created", updated: "Updated", kept: "Kept" };
 export function init(to: Target, names: readonly string[], flags: InitOptions): Promise<void> {
   checkNames(names);
   return withManager(to, async (fleet) => {
-    const { streams, notes, warnings } = await fleet.init(flags);
+    const { streams, notes, warnings } = await fleet.init(flags).catch(advising(OF_INIT));
     const results = streams.find(({ name }) => name === RESULTS_STREAM);
     for (const line of [...streams.filter((one) => one !== results).map(streamLine), ...notes])
       outLine(line);
@@ -75,7 +76,7 @@ export function streamLine({
 
 export function add(to: Target, names: readonly string[], flags: AddOptions): Promise<void> {
   checkNames(names);
-  return withManager(to, (fleet) => addAndPrint(fleet, names, flags));
+  return withManager(to, (fleet) => addAndPrint(fleet, names, flags).catch(advising(OF_ADD)));
 }
 
 function addAndPrint(
