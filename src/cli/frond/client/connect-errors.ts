@@ -30,7 +30,6 @@ export function onFailedReconnect(nc: NatsConnection, listener: Listener): void 
 function recordFailures(): void {
   // oxlint-disable-next-line typescript/unbound-method -- It is called with `this` below.
   const { _doDial: dial } = ProtocolHandler.prototype;
-  // oxlint-disable-next-line no-underscore-dangle -- The client library has chosen the name.
   ProtocolHandler.prototype._doDial = function (this: ProtocolHandler, server): Promise<void> {
     return dial.call(this, server).catch((error: unknown) => {
       const all: Failures = failures.get(this) ?? new Map();
