@@ -70,10 +70,10 @@ function sharedOptions(block, others) {
 }
 
 /**
- * Options that Frond refuses or ignores, in one list item for each reason.
+ * One list item for each description, with the options that have it.
  * @param {Block["options"]} options
  */
-function unusedList(options) {
+function listByDoc(options) {
   const items = [...new Set(options.map(({ doc }) => doc))].map((doc) => {
     const alike = options.filter((option) => option.doc === doc);
     return `- ${alike.flatMap(({ name, aliases }) => [name, ...aliases].map(code)).join(", ")}. ${doc}`;
@@ -109,8 +109,9 @@ function blockText(block, earlier) {
         : `These options are the same as in ${link}: ${namesOf(shared.options)}.`,
     );
   }
-  if (described.length > 0) parts.push(optionTable(described));
-  if (unused.length > 0) parts.push(unusedList(unused));
+  const isAlike = described.length > 1 && described.every(({ doc }) => doc === described[0]?.doc);
+  if (described.length > 0) parts.push(isAlike ? listByDoc(described) : optionTable(described));
+  if (unused.length > 0) parts.push(listByDoc(unused));
   return `${parts.join("\n\n")}\n`;
 }
 
