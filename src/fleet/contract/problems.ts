@@ -218,7 +218,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   member_missing:
     "A member has stopped, or has not answered a stream's leader for 10 s, so that stream has one copy fewer",
   no_quorum:
-    "The streams have no leader, because most members are down or cannot write, or the member that the office uses is cut off from them",
+    "A stream has no leader, because most members are down or cannot write, or the member that the office uses is cut off from them",
   hub_expiry_delayed: "A Frond hub applies `frond.expiry_delay`",
   subject_flood: "A device has very many subjects, which take the hub's memory",
   data_flood: "A device holds over half of a nearly full stream",

@@ -179,6 +179,8 @@ export interface Replica {
   readonly name?: string;
   readonly lag?: number;
   readonly offline?: boolean;
+  /** Without a leader, only the member that answers has it. */
+  readonly current?: boolean;
   /** It is still being added to the stream. */
   readonly pending?: boolean;
   /** Nanoseconds since the leader has heard from it, or 0 if it never has. */

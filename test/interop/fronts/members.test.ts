@@ -1,5 +1,5 @@
 /** The office names a member that has failed while the others carry on, until it is repaired. */
-import { ok } from "node:assert/strict";
+import { deepEqual, ok } from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
 import { promtool } from "../fleet-office/alert-rules.ts";
 import { natsServer, skipWithout } from "../servers.ts";
@@ -17,8 +17,18 @@ async function fill({ devices }: FrontedFleet, member: Machine, disk?: Fault): P
   });
 }
 
-async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promise<void> {
-  const noMounts = skipWithoutMounts();
+/** A device dials a random member. */
+async function linkTo(member: Machine, device: Machine): Promise<void> {
+  while (!(await member.links()).includes(device.folder)) {
+    await device.stop();
+    await device.start();
+    await device.running.said(/Connected leafnode/);
+  }
+}
+
+const noMounts = skipWithoutMounts();
+
+async function startWithFaults(t: TestContext, fronts: readonly string[]) {
   const faults: { disks: Fault[]; routes?: Fault } = { disks: [] };
   const prepare = async (fleet: FrontedFleet): Promise<void> => {
     const [, second, third] = fleet.members as [Machine, Machine, Machine];
@@ -26,8 +36,14 @@ async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promi
     faults.routes = await cutRoutes(t, fleet, third);
   };
   const fleet = await FrontedFleet.start(t, { fronts, devices: ["pump-1"], prepare });
+  return { fleet, faults };
+}
+
+async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promise<void> {
+  const { fleet, faults } = await startWithFaults(t, fronts);
   const [first, second, third] = fleet.members;
-  ok(first && second && third);
+  const [device] = fleet.devices;
+  ok(first && second && third && device);
   const watch = await Watch.start(fleet, first);
   const atSecond = await Watch.start(fleet, second);
   const restart = async (member: Machine): Promise<void> => {
@@ -45,11 +61,17 @@ async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promi
 
   await t.test("a member that is cut off from the other two, from either side", async () => {
     const inside = await Watch.start(fleet, third);
+    if (fronts.length === 0) await linkTo(third, device);
     faults.routes?.begin();
+    await device.publish(10);
     await inside.fails(/acme-hub-3 cannot reach acme-hub-1, acme-hub-2.*check the routes/, third);
-    // Without fronts, the device may be linked to that member, and then counts as offline.
-    if (fronts.length > 0) await watch.shows("member_missing", third);
-    else await watch.scrape((text) => /member_missing.*acme-hub-3/.test(text));
+    if (fronts.length > 0) {
+      await watch.shows("member_missing", third);
+      await fleet.catchesUp();
+    } else {
+      await watch.lists(1, (text) => /0 online, 1 offline[^]*member acme-hub-3/.test(text));
+      deepEqual(await third.links(), [device.name]);
+    }
     faults.routes?.end();
     await watch.isClear();
     await inside.isClear();
@@ -72,7 +94,10 @@ async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promi
     await fleet.catchesUp();
 
     await fill(fleet, third, faults.disks[1]);
-    await watch.lists(1, (text) => /acme-hub-3 answer, but have elected no leader/.test(text));
+    // Depending on which write fails, the member stops all its streams or only that one.
+    const named =
+      /acme-hub-3 answer, but have elected no leader|no vote from acme-hub-2, acme-hub-3/;
+    await eventually("the lost quorum", async () => named.test((await watch.list()).text));
     for (const disk of faults.disks) disk.end();
     await Promise.all([restart(second), restart(third)]);
     await fleet.assertEachReadingOnce();

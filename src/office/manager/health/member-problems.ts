@@ -39,6 +39,20 @@ function isSilent({ offline, pending, active = 0 }: Replica, { cluster, ts }: St
   return active / NANOS > MAX_SILENCE && (Number.isNaN(led) || led > MAX_SILENCE);
 }
 
+/**
+ * Write errors can stop two copies of one stream, while the others work. The remaining member then
+ * votes for itself every few seconds, and hears from nobody. In an election, another one answers at once.
+ */
+function leaderlessProblems({ cluster, config }: StreamInfo): Problem[] {
+  const { leader, replicas = [] } = cluster ?? {};
+  const heard = replicas.filter(({ active = 0 }) => active > 0 && active / NANOS <= MAX_SILENCE);
+  const [candidate] = heard;
+  if (leader || replicas.length < 2 || heard.length > 1 || candidate?.current !== true) return [];
+  const silent = namesOf(replicas.filter((replica) => replica !== candidate));
+  const text = `The stream ${config.name} has no leader, because ${someOf(namesOf(heard))} gets no vote from ${someOf(silent) || "any other member"}`;
+  return [problemOf("no_quorum", text, silent)];
+}
+
 /** Each stream counts, because a write error can stop a member's copy of only one. */
 export function membersOf(streams: readonly StreamInfo[]): Members {
   const working = new Set<string>();
@@ -63,7 +77,9 @@ export function membersOf(streams: readonly StreamInfo[]): Members {
     const text = `${who} does not keep its copy of ${someOf([...lacking].toSorted())}`;
     return problemOf("member_missing", text, name === "" ? [] : [name]);
   });
-  return { working: names, problems };
+  const newest = new Map(streams.map((stream) => [stream.config.name, stream]));
+  const leaderless = [...newest.values()].flatMap(leaderlessProblems);
+  return { working: names, problems: [...leaderless, ...problems] };
 }
 
 /** The fleet cannot be read, and this problem is the cause. */
