@@ -15,6 +15,8 @@
  * 1. When something is overdue, the follower becomes `requesting`, keeps listening, and asks for an echo.
  * 2. The echo waits in the same queues. If the overdue item arrives first, the follower goes on.
  * 3. If the echo arrives first, the item is lost, and the follower requests a new consumer.
+ *
+ * `silence.ts` says when a heartbeat is overdue, and names the likely cause.
  */
 import { effort, type Latin1, latin1ToUtf8, type Millis, type WallTime } from "../../core/index.ts";
 import { type ApiError, apiError } from "../base/errors.ts";
@@ -34,7 +36,8 @@ import {
   replySubject,
 } from "./request.ts";
 import { SourcingSession, type SessionEnd } from "./session.ts";
-import type { SourcingTarget } from "./target.ts";
+import { Silence } from "./silence.ts";
+import { labelOf, type SourcingTarget } from "./target.ts";
 
 /** The pause after an error grows by this much with each further one, up to the maximum. */
 const RETRY_STEP: Millis = 2000;
@@ -47,21 +50,14 @@ const MIN_REQUEST_GAP: Millis = 500;
 const FIRST_RESPONSE_TIMEOUT: Millis = 1500;
 const MAX_RESPONSE_TIMEOUT: Millis = 30_000;
 const MAX_RESET_TIMEOUT: Millis = 5000;
-/** The origin counts as silent after this long, or after three heartbeats if that is longer. */
-const MAX_SILENCE: Millis = 10_000;
-const MISSED_HEARTBEATS = 3;
-/** The same after a stall, and after a new link that may lead to the origin. */
-const MAX_SILENCE_IN_DOUBT: Millis = 1300;
 /** Time for a new link's interest to arrive. */
 const RECONNECT_PAUSE: Millis = 100;
-const LINK_CHECK_INTERVAL: Millis = 500;
 /** Thousands of first requests at once would time out in the origin's queue, and be repeated. */
 const FOLLOWERS_PER_WAVE = 100;
 const WAVE_INTERVAL: Millis = 200;
 const NOT_READY_PAUSE: Millis = 50;
 /** Making a follower, or one of its requests. */
 export const FOLLOWER_EFFORT = 1024;
-const NO_HEARTBEATS = "the origin stopped sending heartbeats";
 const ERR_INVALID_JSON = 10_025;
 const ERR_API_LEVEL = 10_185;
 const ERR_IDENTITY = 10_225;
@@ -72,8 +68,6 @@ export class Follower {
   state: FollowerState = "retrying";
   /** Messages that the origin has not delivered yet, as of the last delivery. */
   pending = 0;
-  /** When the origin was last heard from; null if never. */
-  heardAt: Millis | null = null;
   /** The error that stream info shows, until a consumer works again. */
   apiError: ApiError | null = null;
   /** The last problem of any kind. It is kept after recovery. */
@@ -81,8 +75,7 @@ export class Follower {
   readonly #target: SourcingTarget;
   readonly #delivery: DeliveryReader;
   readonly #timer: Timer;
-  /** New links have their own timer, so that a steady series of them postpones no timeout. */
-  readonly #linkTimer: Timer;
+  readonly #silence: Silence;
   readonly #api: Target;
   readonly #apiWatch: Closable;
   readonly #notBefore: Millis;
@@ -92,16 +85,9 @@ export class Follower {
   #probe: Closable | null = null;
   /** The subscription stays open, so the answer to any of the repeats counts. */
   #echo: { readonly reply: Closable; readonly request: ConsumerRequest } | null = null;
-  #linkUpAt: Millis = 0;
-  /** The ID of the newest leaf link that the last request or echo could take. */
-  #newestAsked = 0;
   /** The deliver subject of the last request. */
   #deliverSubject: Latin1 = "";
   #failures = 0;
-  #maxSilence = MAX_SILENCE;
-  #requestedAt: Millis = -Infinity;
-  /** The session must have heard something since this time when the timer fires. */
-  #checkedAt: Millis = 0;
   #subscribesEarly = false;
   /**
    * An origin before 2.12 accepts every level. While its consumer lives, it answers a request for the
@@ -109,8 +95,6 @@ export class Follower {
    */
   #needsNewName = false;
   #isSaveDue = false;
-  /** What has happened since anything last arrived on a deliver subject. See `#noteSilence`. */
-  #silence: "none" | "lateAnswer" | "excused" | "logged" = "none";
 
   /** `isNew`: the origin was just added to the stream. `rank`: its place among those that start. */
   constructor(
@@ -126,8 +110,11 @@ export class Follower {
     this.position = position;
     this.#delivery = new DeliveryReader(origin, () => target.host.random());
     this.#timer = target.host.timer(() => this.#timeout());
-    this.#linkTimer = target.host.timer(() => this.#checkLink());
     this.#api = target.bus.target(consumerRequest(target, origin, position, 4).subject);
+    this.#silence = new Silence(target, origin, this.#api.subject, () => {
+      this.#failures = 0;
+      this.#overdue();
+    });
     this.#apiWatch = this.#api.watchInterest((isThere) => {
       const pause = isThere ? this.#notBefore - target.host.now() : 0;
       if (pause > 0) this.#timer.set(pause);
@@ -138,17 +125,21 @@ export class Follower {
     this.save();
   }
 
+  /** When the origin was last heard from; null if never. */
+  get heardAt(): Millis | null {
+    return this.#silence.heardAt;
+  }
+
   /**
    * A leaf link has come up. It may replace a dead one without any change of interest. The session stays,
    * because its consumer may already send on the new link, and an older work queue deletes what it sends.
    */
   linkUp(): void {
     if (this.state === "stopped" || this.state === "unreachable") return;
-    this.#linkUpAt = this.#target.host.now();
     if (this.state === "retrying") {
       this.#failures = 0;
       this.#timer.set(RECONNECT_PAUSE);
-    } else if (!this.#linkTimer.isSet) this.#linkTimer.set(LINK_CHECK_INTERVAL);
+    } else this.#silence.watchNewLink();
   }
 
   /** `isRemoved`: nobody will continue, so the origin may delete the consumer. */
@@ -170,33 +161,12 @@ export class Follower {
 
   #enter(state: FollowerState): void {
     this.state = state;
-    this.#linkTimer.clear();
+    this.#silence.stopWatchingLink();
     this.#reply?.close();
     this.#session?.close();
     this.#probe?.close();
     this.#echo?.reply.close();
     this.#reply = this.#session = this.#probe = this.#echo = null;
-  }
-
-  /**
-   * A new link matters only if it offers the origin's API. Its interest may come late, so this check
-   * repeats until the origin is heard, or until the ordinary timeout has had its turn.
-   */
-  #checkLink(): void {
-    const { bus, host } = this.#target;
-    const [now, heardAt] = [host.now(), this.heardAt ?? 0];
-    if (heardAt > this.#linkUpAt || now - this.#linkUpAt > MAX_SILENCE) return;
-    const isQuiet = now - Math.max(heardAt, this.#requestedAt) >= MAX_SILENCE_IN_DOUBT;
-    if (isQuiet && bus.newestLeafFor(this.#api.subject) > this.#newestAsked) {
-      this.#failures = 0;
-      this.#overdue();
-    } else this.#linkTimer.set(LINK_CHECK_INTERVAL);
-  }
-
-  /** Starts a timeout, which anything that arrives from now on extends. */
-  #expectWithin(time: Millis): void {
-    this.#checkedAt = this.#target.host.now();
-    this.#timer.set(time);
   }
 
   #request(attempt = 0): void {
@@ -225,8 +195,7 @@ export class Follower {
   }
 
   #send(request: ConsumerRequest): void {
-    this.#requestedAt = this.#target.host.now();
-    this.#newestAsked = this.#target.bus.newestLeafFor(this.#api.subject);
+    this.#silence.asked();
     const longest = this.origin.config.consumer ? MAX_RESET_TIMEOUT : MAX_RESPONSE_TIMEOUT;
     this.#timer.set(Math.min(FIRST_RESPONSE_TIMEOUT * 2 ** this.#failures, longest));
     send(this.#target.bus, request.subject, request.body, request);
@@ -235,7 +204,7 @@ export class Follower {
   #overdue(): void {
     if (this.state === "requesting") {
       this.#failures++;
-      if (this.#silence === "none") this.#silence = "lateAnswer";
+      this.#silence.answerIsLate();
       const cause = this.#reply === null ? "; on a slow line, a large message may delay it" : "";
       this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"${cause}`);
       if (this.#reply !== null) this.#listenMeanwhile();
@@ -259,10 +228,7 @@ export class Follower {
     // While a response is awaited, a session only listens and has not started.
     const session = this.#reply === null ? this.#session : null;
     if (session?.echoed() === true) return this.#resume();
-    // After a reconnect the echo is requested early, which says nothing about the deliver subject.
-    const silence = this.#requestedAt - (this.heardAt ?? 0);
-    if (session?.isSilent === true && silence >= this.#maxSilence) this.#noteSilence();
-    else if (session !== null) this.#noteError(NO_HEARTBEATS);
+    if (session !== null) this.#noteError(this.#silence.explain(session));
     this.#request();
   }
 
@@ -272,7 +238,7 @@ export class Follower {
     this.#echo = null;
     this.state = "active";
     this.#failures = 0;
-    this.#expectWithin(this.#maxSilence);
+    this.#timer.set(this.#silence.startTimeout());
   }
 
   #respond(message: Inbound, attempt: number): void {
@@ -317,15 +283,11 @@ export class Follower {
   /** The origin is a new stream with the old name: its sequences start again. */
   #restart(): void {
     const origin = `JetStream source stream ${JSON.stringify(this.origin.config.name)}`;
-    const line = `${origin} for stream ${this.#label} was recreated, resetting source state`;
+    const line = `${origin} for stream ${labelOf(this.#target)} was recreated, resetting source state`;
     this.#target.host.log("warn", line);
     const { consumer } = this.position;
     Object.assign(this.position, newPosition(0, this.#target.store.lastSeq), { consumer });
     this.save();
-  }
-
-  get #label(): string {
-    return `'${this.#target.bus.accountName} > ${this.#target.name}'`;
   }
 
   #activate(consumer: RemoteConsumer): void {
@@ -339,7 +301,7 @@ export class Follower {
         return;
       }
       const text = `the origin was recreated; its messages up to sequence ${position.seq} are skipped`;
-      host.log("warn", `JetStream mirror ${this.#label}: ${text}`);
+      host.log("warn", `JetStream mirror ${labelOf(this.#target)}: ${text}`);
       this.#noteError(text);
     }
     position.identity = consumer.identity || known;
@@ -358,9 +320,8 @@ export class Follower {
     this.apiError = null;
     this.#failures = 0;
     this.pending = consumer.pending;
-    this.heardAt = host.now();
-    this.#maxSilence = Math.max(MAX_SILENCE, MISSED_HEARTBEATS * consumer.heartbeat);
-    this.#expectWithin(this.#maxSilence);
+    this.#silence.answered(consumer.heartbeat);
+    this.#timer.set(this.#silence.startTimeout());
     this.#delivery.expect(consumer.name, position.identity);
     this.#session.start(consumer);
   }
@@ -373,8 +334,7 @@ export class Follower {
       isMirror: this.origin.kind === "mirror",
       isNamed: Boolean(this.origin.config.consumer),
       heard: (pending) => {
-        this.heardAt = host.now();
-        this.#silence = "none";
+        this.#silence.heard();
         if (this.#echo !== null) this.#resume();
         if (pending !== null) this.pending = pending;
         else if (advanceCheckpoint(this.#target.store, this.position)) this.save();
@@ -384,7 +344,7 @@ export class Follower {
         this.#isSaveDue = true;
         host.defer(this.#saveDeferred);
       },
-      suspectsStall: () => this.#expectWithin(MAX_SILENCE_IN_DOUBT),
+      suspectsStall: () => this.#timer.set(this.#silence.startTimeout(true)),
       ended: (end) => this.#ended(end),
     });
   }
@@ -398,7 +358,7 @@ export class Follower {
     const { kind, config } = this.origin;
     const error = apiError("sourceConsumerFlowControlStalled");
     const problem = "is stalled on flow control, replies are not reaching the consumer";
-    const line = `JetStream stream ${this.#label} ${kind} '${config.name}' ${problem}`;
+    const line = `JetStream stream ${labelOf(this.#target)} ${kind} '${config.name}' ${problem}`;
     this.#fail(error, `${error.message}: responses on "$JS.FC.>" do not reach the origin`, line);
   }
 
@@ -409,45 +369,26 @@ export class Follower {
     if (end === "gap" || end === "missedStart") {
       // A wildcard subscriber makes the origin deliver before this server has subscribed.
       this.#subscribesEarly = end === "missedStart" && !this.#subscribesEarly && !config.consumer;
-      this.#timer.set(Math.max(0, this.#requestedAt + MIN_REQUEST_GAP - this.#target.host.now()));
+      const earliest = this.#silence.askedAt + MIN_REQUEST_GAP;
+      this.#timer.set(Math.max(0, earliest - this.#target.host.now()));
       return;
     }
     const text = `cannot store a message: ${end.message}`;
     if (this.lastError?.text !== text) {
-      this.#target.host.log("warn", `JetStream ${kind} "${config.name}" of ${this.#label} ${text}`);
+      this.#target.host.log(
+        "warn",
+        `JetStream ${kind} "${config.name}" of ${labelOf(this.#target)} ${text}`,
+      );
     }
     this.#noteError(text);
     this.#timer.set(RETRY_STEP);
   }
 
   #timeout(): void {
-    const heardAt = this.heardAt ?? 0;
-    if (this.state === "active" && heardAt > this.#checkedAt) {
-      this.#checkedAt = heardAt;
-      this.#timer.set(heardAt + this.#maxSilence - this.#target.host.now());
-    } else if (this.state === "active" || this.state === "requesting") this.#overdue();
+    const left = this.state === "active" ? this.#silence.extendTimeout() : null;
+    if (left !== null) this.#timer.set(left);
+    else if (this.state === "active" || this.state === "requesting") this.#overdue();
     else this.#request(this.#needsNewName ? API_LEVELS[this.origin.kind].length - 1 : 0);
-  }
-
-  /**
-   * Blames the deliver subject for a silent session. An outage that holds back the subscription has
-   * the same effect, but it also delays a response or echo. In that case only a second session counts.
-   */
-  #noteSilence(): void {
-    if (this.#silence === "lateAnswer") {
-      this.#silence = "excused";
-      return this.#noteError(NO_HEARTBEATS);
-    }
-    const { kind, config } = this.origin;
-    const subject = config.consumer?.deliver_subject ?? this.origin.deliverSubject(">");
-    const text = `the origin has answered, but no message or heartbeat has arrived; the likely cause is that permissions, filters or imports do not let "${subject}" through`;
-    if (this.#silence !== "logged")
-      this.#target.host.log(
-        "warn",
-        `JetStream ${kind} "${config.name}" of ${this.#label}: ${text}`,
-      );
-    this.#silence = "logged";
-    this.#noteError(text);
   }
 
   /**

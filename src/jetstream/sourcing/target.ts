@@ -27,6 +27,11 @@ export interface SourcingTarget {
   mirrorCaughtUp(): void;
 }
 
+/** The stream's name in the log. */
+export function labelOf({ bus, name }: SourcingTarget): string {
+  return `'${bus.accountName} > ${name}'`;
+}
+
 interface SourcingConfig {
   readonly mirror?: StreamSource | null | undefined;
   readonly sources?: readonly StreamSource[] | null | undefined;
