@@ -4,9 +4,10 @@
  * folders of their own, so that they shadow nothing: 2.10 in `.reference/v2.10`, and Debian's in `.reference/debian`.
  *
  * `--newest` also builds 2.15.4 into `.reference/v2.15.4`, with a Go from PyPI. CI does not use it.
+ * `--origins` also builds 2.11, 2.12 and 2.14, for the check `origins`.
  * `--chart` also builds Telegraf and unpacks Debian's InfluxDB, for the test of `examples/fleet`.
  *
- * `node scripts/reference.mjs [--no-debian] [--newest] [--chart]`; other scripts import `referenceServer()` instead.
+ * `node scripts/reference.mjs [--no-debian] [--newest] [--origins] [--chart]`; other scripts import `referenceServer()` instead.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
@@ -18,7 +19,13 @@ export const NATS_CLI_VERSION = "0.5.1";
 const NSC_VERSION = "2.15.0";
 const RUFF_VERSION = "0.17.8";
 const NATS_PY_VERSION = "2.17.0";
-const NATS_SERVER_210_VERSION = "2.10.29";
+/** The version of each older series that the tests run. */
+const OLDER_SERVERS = {
+  "v2.10": "2.10.29",
+  "v2.11": "2.11.17",
+  "v2.12": "2.12.15",
+  "v2.14": "2.14.11",
+};
 const NATS_SERVER_NEWEST_VERSION = "2.15.4";
 /** Debian and conda-forge have no Go that builds the newest server. */
 const GO_BIN_VERSION = "1.27.3";
@@ -88,15 +95,25 @@ export function referenceServer({ install }) {
 }
 
 /**
+ * The pinned nats-server of an older series.
+ * @param {keyof typeof OLDER_SERVERS} series
+ * @param {{ install: boolean }} options
+ * @returns {string | null}
+ */
+export function olderServer(series, { install }) {
+  const [dir, version] = [join(root, series), OLDER_SERVERS[series]];
+  const found = find("nats-server", version, join(dir, `nats-server${exe}`));
+  if (found !== null || !install) return found;
+  return build("nats-server", version, NATS_SERVER_MODULE, dir);
+}
+
+/**
  * The last nats-server of the 2.10 series, an older peer.
  * @param {{ install: boolean }} options
  * @returns {string | null}
  */
-export function referenceServer210({ install }) {
-  const dir = join(root, "v2.10");
-  const found = find("nats-server", NATS_SERVER_210_VERSION, join(dir, `nats-server${exe}`));
-  if (found !== null || !install) return found;
-  return build("nats-server", NATS_SERVER_210_VERSION, NATS_SERVER_MODULE, dir);
+export function referenceServer210(options) {
+  return olderServer("v2.10", options);
 }
 
 /**
@@ -210,7 +227,7 @@ function unpackDebian(name, program, dir, install) {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   console.log(`nats-server ${NATS_SERVER_VERSION}: ${referenceServer({ install: true })}`);
-  console.log(`nats-server ${NATS_SERVER_210_VERSION}: ${referenceServer210({ install: true })}`);
+  console.log(`nats-server ${OLDER_SERVERS["v2.10"]}: ${referenceServer210({ install: true })}`);
   console.log(`nats ${NATS_CLI_VERSION}: ${referenceCli({ install: true })}`);
   console.log(`nsc ${NSC_VERSION}: ${referenceNsc({ install: true })}`);
   console.log(
@@ -220,6 +237,11 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     console.log(
       `nats-server ${NATS_SERVER_NEWEST_VERSION}: ${referenceServerNewest({ install: true })}`,
     );
+  if (process.argv.includes("--origins"))
+    for (const series of /** @type {const} */ (["v2.11", "v2.12", "v2.14"]))
+      console.log(
+        `nats-server ${OLDER_SERVERS[series]}: ${olderServer(series, { install: true })}`,
+      );
   if (process.argv.includes("--chart")) {
     const influxd = debianInfluxd({ install: true });
     if (influxd === null) throw new Error("cannot download Debian's influxdb; run apt-get update");

@@ -1,0 +1,196 @@
+/** Plays the generated cases side by side on two builds, and reports where the newer one is worse. */
+import { availableParallelism } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { reservePorts } from "../support/ports.ts";
+import { seedsOf } from "../support/seeds.ts";
+import type { FollowerName } from "./copy.ts";
+import { play, type Run, TargetCrash } from "./play.ts";
+import { type OriginName, type Scenario, scenarioOf } from "./scenarios.ts";
+import { PORTS_OF_A_RUN } from "./topology.ts";
+import { defectsOf, describe, regressionsOf } from "./verdict.ts";
+
+const SEEDS = 150;
+/** A run needs about 3 % of a core. On busy cores, the members of a cluster elect no leader. */
+const RUNS_AT_ONCE = 18 * Math.min(availableParallelism(), 2);
+/** Servers need their CPU time at the start, so the runs do not start together. */
+const START_INTERVAL = 500;
+/** Real time varies, so a regression counts only if these further pairs of runs have it too. */
+const REPEATS = 2;
+/** A cluster of nats-server sometimes does not form, or refuses a stream after its faults. */
+const ATTEMPTS = 3;
+const LOG_LINES = 6;
+
+type Command = readonly string[];
+
+export interface Setup {
+  readonly origins: Readonly<Record<OriginName, Command>>;
+  readonly before: Command;
+  readonly after: Command;
+  /** Whether to print the defects that both builds have, and to play those cases with nats-server as the target. */
+  readonly showsLimits: boolean;
+  /** The cases to replay. All their outcomes are printed. */
+  readonly seeds?: readonly number[] | undefined;
+}
+
+/** Limits the runs that play at once. Each slot has its own ports. */
+class Slots {
+  readonly #free: (readonly number[])[] = [];
+  readonly #waiting: ((ports: readonly number[]) => void)[] = [];
+  #created = 0;
+  #nextStart = 0;
+
+  async use<T>(work: (ports: readonly number[]) => Promise<T>): Promise<T> {
+    const ports = this.#free.pop() ?? (await this.#take());
+    const now = performance.now();
+    this.#nextStart = Math.max(now, this.#nextStart + START_INTERVAL);
+    await sleep(this.#nextStart - now);
+    try {
+      return await work(ports);
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#free.push(ports);
+      else next(ports);
+    }
+  }
+
+  #take(): Promise<readonly number[]> {
+    if (this.#created === RUNS_AT_ONCE)
+      return new Promise((resolve) => this.#waiting.push(resolve));
+    this.#created++;
+    return reservePorts(PORTS_OF_A_RUN);
+  }
+}
+
+class Comparison {
+  readonly totals = { followers: 0, limits: 0, better: 0, unconfirmed: 0, failures: 0 };
+  readonly #setup: Setup;
+  readonly #slots = new Slots();
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+  }
+
+  async check(scenario: Scenario): Promise<void> {
+    try {
+      const [before, after] = await this.#pair(scenario);
+      this.totals.followers += after.outcomes.size;
+      if (this.#setup.seeds !== undefined)
+        report("PLAYED", scenario, "", outcomeLines(after.outcomes.keys(), { before, after }));
+      await Promise.all([
+        this.#confirm(scenario, before, after),
+        this.#noteLimits(scenario, before, after),
+      ]);
+    } catch (error) {
+      this.totals.failures++;
+      const what = error instanceof TargetCrash ? "a target crashed" : "it could not be played";
+      report("FAULT", scenario, what, [String(error)]);
+    }
+  }
+
+  async #run(scenario: Scenario, target: Command): Promise<Run> {
+    const { origins } = this.#setup;
+    const programs = { origin: origins[scenario.origin], target, visitor: origins["2.15"] };
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#slots.use((ports) => play(scenario, programs, ports));
+      } catch (error) {
+        if (error instanceof TargetCrash || attempt === ATTEMPTS) throw error;
+        console.log(`RETRY seed ${scenario.seed}: ${String(error)}`);
+      }
+    }
+  }
+
+  #pair(scenario: Scenario): Promise<[Run, Run]> {
+    const { before, after } = this.#setup;
+    return Promise.all([this.#run(scenario, before), this.#run(scenario, after)]);
+  }
+
+  async #confirm(scenario: Scenario, before: Run, after: Run): Promise<void> {
+    const first = regressions(before, after);
+    if (first.size === 0) return;
+    const pairs = await Promise.all(Array.from({ length: REPEATS }, () => this.#pair(scenario)));
+    const again = pairs.map((pair) => regressions(...pair));
+    const confirmed = [...first].filter(([text]) => again.every((found) => found.has(text)));
+    if (confirmed.length === 0) {
+      this.totals.unconfirmed++;
+      const counts = [...first.keys()].map(
+        (text) => `${text} in ${1 + again.filter((found) => found.has(text)).length}`,
+      );
+      console.log(`RETRY seed ${scenario.seed}: of ${1 + REPEATS} pairs, ${counts.join(", ")}`);
+      return;
+    }
+    this.totals.failures++;
+    const names = new Set(confirmed.map(([, name]) => name));
+    const warnings = after.log.filter((line) => /\[(WRN|ERR)\]/.test(line)).slice(-LOG_LINES);
+    const details = [...outcomeLines(names, { before, after }), ...warnings];
+    report("FAULT", scenario, confirmed.map(([text]) => text).join(", "), details);
+  }
+
+  async #noteLimits(scenario: Scenario, before: Run, after: Run): Promise<void> {
+    const flawed = [...before.outcomes].filter(([, outcome]) => defectsOf(outcome).length > 0);
+    const names = flawed
+      .map(([name]) => name)
+      .filter((name) => defectsOf(outcomeOf(after, name)).length > 0);
+    this.totals.limits += names.length;
+    this.totals.better += flawed.length - names.length;
+    if (names.length === 0 || !this.#setup.showsLimits) return;
+    const reference = await this.#run(scenario, this.#setup.origins["2.15"]);
+    const runs = { before, after, "nats-server": reference };
+    report("LIMIT", scenario, "both builds have a defect", outcomeLines(names, runs));
+  }
+}
+
+function outcomeOf({ outcomes }: Run, name: FollowerName) {
+  const outcome = outcomes.get(name);
+  if (outcome === undefined) throw new Error(`the run has no ${name}`);
+  return outcome;
+}
+
+/** The follower of each regression, by a text such as "mirror stops". */
+function regressions(before: Run, after: Run): Map<string, FollowerName> {
+  const found = new Map<string, FollowerName>();
+  for (const [name, outcome] of after.outcomes)
+    for (const defect of regressionsOf(outcomeOf(before, name), outcome))
+      found.set(`${name} ${defect}`, name);
+  return found;
+}
+
+function outcomeLines(names: Iterable<FollowerName>, runs: Record<string, Run>): string[] {
+  return [...names].flatMap((name) =>
+    Object.entries(runs).map(
+      ([label, run]) => `${name}, ${label}: ${describe(outcomeOf(run, name))}`,
+    ),
+  );
+}
+
+function report(mark: string, scenario: Scenario, what: string, details: readonly string[]): void {
+  const lines = [
+    `${mark} seed ${scenario.seed}: ${what}`.trim(),
+    JSON.stringify(scenario),
+    ...details,
+  ];
+  console.log(lines.join("\n    "));
+}
+
+/** Returns whether no case has failed. */
+export async function compare(setup: Setup): Promise<boolean> {
+  const comparison = new Comparison(setup);
+  const seeds = setup.seeds ?? seedsOf(SEEDS);
+  const queue = seeds.values();
+  let played = 0;
+  // The cases are taken one by one, so that repeats do not wait behind all of them.
+  const worker = async (): Promise<void> => {
+    for (const seed of queue) {
+      await comparison.check(scenarioOf(seed));
+      if (++played % 25 === 0)
+        console.log(`… ${played} cases after ${Math.round(process.uptime())} s`);
+    }
+  };
+  await Promise.all(Array.from({ length: Math.ceil(RUNS_AT_ONCE * 0.7) }, worker));
+  const { followers, limits, better, unconfirmed, failures } = comparison.totals;
+  console.log(
+    `${seeds.length} cases with ${followers} followers: ${failures} cases failed, and ${unconfirmed} did not fail again. ` +
+      `${limits} followers have a defect with both builds, and ${better} only with the earlier one`,
+  );
+  return failures === 0;
+}
