@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { reservePorts } from "../support/ports.ts";
 import { seedsOf } from "../support/seeds.ts";
 import type { FollowerName } from "./copy.ts";
-import { play, type Run, TargetCrash } from "./play.ts";
+import { play, type Run, TargetFailure } from "./play.ts";
 import { type OriginName, type Scenario, scenarioOf } from "./scenarios.ts";
 import { PORTS_OF_A_RUN } from "./topology.ts";
 import { defectsOf, describe, regressionsOf } from "./verdict.ts";
@@ -14,8 +14,11 @@ const SEEDS = 150;
 const RUNS_AT_ONCE = 18 * Math.min(availableParallelism(), 2);
 /** Servers need their CPU time at the start, so the runs do not start together. */
 const START_INTERVAL = 500;
-/** Real time varies, so a regression counts only if these further pairs of runs have it too. */
-const REPEATS = 2;
+/**
+ * Real time varies, so a follower fails only if it is worse in this many pairs of runs. Its case is
+ * repeated until it has that count, or until it has been no worse in two pairs.
+ */
+const CONFIRMATIONS = 3;
 /** A cluster of nats-server sometimes does not form, or refuses a stream after its faults. */
 const ATTEMPTS = 3;
 const LOG_LINES = 6;
@@ -82,48 +85,51 @@ class Comparison {
       ]);
     } catch (error) {
       this.totals.failures++;
-      const what = error instanceof TargetCrash ? "a target crashed" : "it could not be played";
+      const what = error instanceof TargetFailure ? "the target has crashed or hung" : "it could not be played";
       report("FAULT", scenario, what, [String(error)]);
     }
   }
 
-  async #run(scenario: Scenario, target: Command): Promise<Run> {
+  async #run(scenario: Scenario, target: "before" | "after" | "nats-server"): Promise<Run> {
     const { origins } = this.#setup;
-    const programs = { origin: origins[scenario.origin], target, visitor: origins["2.15"] };
+    const programs = {
+      origin: origins[scenario.origin],
+      target: target === "nats-server" ? origins["2.15"] : this.#setup[target],
+      visitor: origins["2.15"],
+    };
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#slots.use((ports) => play(scenario, programs, ports));
+        const run = await this.#slots.use((ports) => play(scenario, programs, ports));
+        if (target === "before") checkIsSound(run);
+        return run;
       } catch (error) {
-        if (error instanceof TargetCrash || attempt === ATTEMPTS) throw error;
+        if ((error instanceof TargetFailure && target === "after") || attempt === ATTEMPTS) throw error;
         console.log(`RETRY seed ${scenario.seed}: ${String(error)}`);
       }
     }
   }
 
   #pair(scenario: Scenario): Promise<[Run, Run]> {
-    const { before, after } = this.#setup;
-    return Promise.all([this.#run(scenario, before), this.#run(scenario, after)]);
+    return Promise.all([this.#run(scenario, "before"), this.#run(scenario, "after")]);
   }
 
   async #confirm(scenario: Scenario, before: Run, after: Run): Promise<void> {
     const first = regressions(before, after);
     if (first.size === 0) return;
-    const pairs = await Promise.all(Array.from({ length: REPEATS }, () => this.#pair(scenario)));
-    const again = pairs.map((pair) => regressions(...pair));
-    const confirmed = [...first].filter(([text]) => again.every((found) => found.has(text)));
-    if (confirmed.length === 0) {
+    const again = async () => regressions(...(await this.#pair(scenario)));
+    const found = [first, ...(await Promise.all([again(), again()]))];
+    const count = (name: FollowerName): number => found.filter((one) => one.has(name)).length;
+    const most = (): number => Math.max(...[...first.keys()].map(count));
+    if (most() === CONFIRMATIONS - 1) found.push(await again());
+    const texts = [...first].map(([name, text]) => `${name} ${text} in ${count(name)}`);
+    const what = `of ${found.length} pairs, ${texts.join(", ")}`;
+    if (most() < CONFIRMATIONS) {
       this.totals.unconfirmed++;
-      const counts = [...first.keys()].map(
-        (text) => `${text} in ${1 + again.filter((found) => found.has(text)).length}`,
-      );
-      console.log(`RETRY seed ${scenario.seed}: of ${1 + REPEATS} pairs, ${counts.join(", ")}`);
-      return;
+      return console.log(`RETRY seed ${scenario.seed}: ${what}`);
     }
     this.totals.failures++;
-    const names = new Set(confirmed.map(([, name]) => name));
     const warnings = after.log.filter((line) => /\[(WRN|ERR)\]/.test(line)).slice(-LOG_LINES);
-    const details = [...outcomeLines(names, { before, after }), ...warnings];
-    report("FAULT", scenario, confirmed.map(([text]) => text).join(", "), details);
+    report("FAULT", scenario, what, [...outcomeLines(first.keys(), { before, after }), ...warnings]);
   }
 
   async #noteLimits(scenario: Scenario, before: Run, after: Run): Promise<void> {
@@ -134,7 +140,7 @@ class Comparison {
     this.totals.limits += names.length;
     this.totals.better += flawed.length - names.length;
     if (names.length === 0 || !this.#setup.showsLimits) return;
-    const reference = await this.#run(scenario, this.#setup.origins["2.15"]);
+    const reference = await this.#run(scenario, "nats-server");
     const runs = { before, after, "nats-server": reference };
     report("LIMIT", scenario, "both builds have a defect", outcomeLines(names, runs));
   }
@@ -146,12 +152,19 @@ function outcomeOf({ outcomes }: Run, name: FollowerName) {
   return outcome;
 }
 
-/** The follower of each regression, by a text such as "mirror stops". */
-function regressions(before: Run, after: Run): Map<string, FollowerName> {
-  const found = new Map<string, FollowerName>();
-  for (const [name, outcome] of after.outcomes)
-    for (const defect of regressionsOf(outcomeOf(before, name), outcome))
-      found.set(`${name} ${defect}`, name);
+/** A case in which the previous release never copies, or has nothing to copy, would pass whatever the build does. */
+function checkIsSound({ outcomes }: Run): void {
+  for (const [name, { hadStarted, due }] of outcomes)
+    if (!hadStarted || due.length === 0) throw new Error(`the ${name} has had nothing to copy`);
+}
+
+/** The followers that are worse, each with its defects. */
+function regressions(before: Run, after: Run): Map<FollowerName, string> {
+  const found = new Map<FollowerName, string>();
+  for (const [name, outcome] of after.outcomes) {
+    const defects = regressionsOf(outcomeOf(before, name), outcome);
+    if (defects.length > 0) found.set(name, defects.join(" and "));
+  }
   return found;
 }
 

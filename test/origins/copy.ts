@@ -73,6 +73,8 @@ export interface Outcome {
   readonly stored: readonly number[];
   /** For each due number that has arrived, the seconds since it was published. */
   readonly delays: ReadonlyMap<number, number>;
+  /** Whether the follower had copied a message before the first fault. */
+  readonly hadStarted: boolean;
   /** What the target's stream info says at the end. */
   readonly error: string;
 }
@@ -88,6 +90,8 @@ interface Response {
 export class Copy {
   readonly name: FollowerName;
   hasStarted = false;
+  /** The last number that was published. */
+  published = 0;
   /** The highest number that the target has had. */
   newestArrived = 0;
   readonly #kind: Kind;
@@ -99,7 +103,7 @@ export class Copy {
   readonly #arrived = new Map<number, number>();
   /** The ranges of numbers that had not been copied when their stream was deleted. */
   readonly #deleted: { after: number; last: number }[] = [];
-  #published = 0;
+  #hadStarted = false;
 
   constructor(
     name: FollowerName,
@@ -145,7 +149,7 @@ export class Copy {
       expected: NO_STREAM,
     });
     await this.createOrigin();
-    range.last = this.#published;
+    range.last = this.published;
   }
 
   /** The name of the member that leads the origin stream, if one answers. */
@@ -168,7 +172,8 @@ export class Copy {
   async publish(number: number): Promise<void> {
     const { prefix, filler } = this.#kind;
     const now = performance.now();
-    this.#published = number;
+    if (number === 1) this.#hadStarted = this.hasStarted;
+    this.published = number;
     const answer = request(this.#origin, `${prefix}.n.${number}`, String(number));
     if (filler !== undefined) this.publishFiller(filler);
     if ((await answer).error === undefined) this.#acknowledged.set(number, now);
@@ -204,7 +209,8 @@ export class Copy {
       if (arrived !== undefined) delays.set(number, (arrived - sent) / 1000);
     }
     const { mirror, sources } = await retried(this.#target, `STREAM.INFO.${stream}`);
-    return { due, stored, delays, error: (mirror ?? sources?.[0])?.error?.description ?? "" };
+    const error = (mirror ?? sources?.[0])?.error?.description ?? "";
+    return { due, stored, delays, hadStarted: this.#hadStarted, error };
   }
 
   #due(): number[] {

@@ -11,7 +11,7 @@ const ALL = Array.from({ length: 20 }, (_, i) => i + 1);
 const without = (number: number) => ALL.filter((other) => other !== number);
 
 function outcome(stored: number[], delays: Record<number, number> = {}): Outcome {
-  return { due: ALL, stored, delays: new Map(stored.map((n) => [n, delays[n] ?? 1])), error: "" };
+  return { due: ALL, stored, delays: new Map(stored.map((n) => [n, delays[n] ?? 1])), hadStarted: true, error: "" };
 }
 
 test("a loss, a repeat and a stop count only if the previous release lacks them", () => {
@@ -22,6 +22,11 @@ test("a loss, a repeat and a stop count only if the previous release lacks them"
     deepEqual(regressionsOf(outcome(stored), outcome(ALL)), []);
   }
   deepEqual(regressionsOf(outcome(flawed.loses), outcome(flawed.stops)), ["stops"]);
+});
+
+test("a small loss of the previous release hides no large one", () => {
+  deepEqual(regressionsOf(outcome(without(5)), outcome(ALL.slice(3))), []);
+  deepEqual(regressionsOf(outcome(without(5)), outcome(ALL.slice(10))), ["loses"]);
 });
 
 test("a delay counts from 15 s more than that of the neighbouring messages", () => {

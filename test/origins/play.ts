@@ -27,8 +27,8 @@ export interface Run {
   readonly log: readonly string[];
 }
 
-/** The target's process has ended by itself. Any other error means that the case could not be played. */
-export class TargetCrash extends Error {}
+/** The target's process has crashed or hung. Any other error means that the case could not be played. */
+export class TargetFailure extends Error {}
 
 export async function play(
   scenario: Scenario,
@@ -53,10 +53,12 @@ export async function play(
     );
     await Promise.all(copies.map((copy) => start(scenario, topology, copy)));
     await publishThroughFaults(scenario, topology, copies);
+    const failed = [target, ...origins].find((server) => server.hasFailed);
+    if (failed !== undefined) throw new Error(`${failed.name} has crashed or hung`);
     const outcomes = copies.map(async (copy) => [copy.name, await copy.outcome()] as const);
     return { outcomes: new Map(await Promise.all(outcomes)), log: target.log };
   } catch (error) {
-    if (target.hasCrashed) throw new TargetCrash(target.log.slice(-20).join("\n"));
+    if (target.hasFailed) throw new TargetFailure(target.log.slice(-20).join("\n"));
     throw error;
   } finally {
     await Promise.all(clients.map((client) => client.close()));
@@ -88,7 +90,7 @@ async function start(scenario: Scenario, { origins }: Topology, copy: Copy): Pro
   // 2.10 may never choose that member, and the case then goes on with another.
   await eachSecond(TO_LEAD, isLed);
   await copy.createTarget();
-  // A follower that does not start ends as one that has stopped.
+  // The verdict counts a follower that does not start as one that has stopped.
   await eachSecond(TO_START, async () => {
     await copy.poll();
     copy.publishFiller();
@@ -145,8 +147,14 @@ async function cause(
 ): Promise<unknown> {
   const { seconds } = fault;
   switch (fault.kind) {
-    case "outage":
-      return lines[fault.link].outage(seconds);
+    case "outage": {
+      const last = copies[0]?.published ?? 0;
+      await lines[fault.link].outage(seconds);
+      // One more message may have been on its way.
+      if (fault.link === "target" && copies.some((copy) => copy.newestArrived > last + 1))
+        throw new Error("a message has gone around the faulty line");
+      return;
+    }
     case "held line":
       return lines[fault.link].hold(seconds);
     case "reset":

@@ -7,6 +7,9 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 
+/** For a start or a stop, in milliseconds. */
+const TIMEOUT = 60_000;
+
 const running = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
@@ -22,8 +25,8 @@ export class ServerProcess {
   readonly name: string;
   readonly ports: Ports;
   readonly log: string[] = [];
-  /** Set once the process has ended without being told to. */
-  hasCrashed = false;
+  /** Set once the process has ended without being told to, or has neither started nor stopped in time. */
+  hasFailed = false;
   readonly #command: readonly string[];
   readonly #dir: string;
   #child: ChildProcess | null = null;
@@ -73,14 +76,20 @@ export class ServerProcess {
     const child = spawn("nice", args, { cwd: this.#dir, stdio: ["ignore", "ignore", "pipe"] });
     this.#child = child;
     running.add(child);
+    const timer = this.#killLater(child);
     return new Promise((resolve, reject) => {
       createInterface(child.stderr).on("line", (line) => {
         this.log.push(line);
-        if (line.includes("Server is ready")) resolve();
+        if (!line.includes("Server is ready")) return;
+        clearTimeout(timer);
+        resolve();
       });
-      child.on("exit", () => running.delete(child));
+      child.on("exit", () => {
+        clearTimeout(timer);
+        running.delete(child);
+      });
       child.on("close", () => {
-        if (this.#child === child) this.hasCrashed = true;
+        if (this.#child === child) this.hasFailed = true;
         reject(new Error(`${this.name} ended at its start: ${this.log.slice(-3).join("\n")}`));
       });
     });
@@ -91,7 +100,16 @@ export class ServerProcess {
     this.#child = null;
     if (child === null || !running.has(child)) return;
     child.kill(signal);
+    const timer = this.#killLater(child);
     await once(child, "exit");
+    clearTimeout(timer);
+  }
+
+  #killLater(child: ChildProcess): NodeJS.Timeout {
+    return setTimeout(() => {
+      this.hasFailed = true;
+      child.kill("SIGKILL");
+    }, TIMEOUT);
   }
 }
 

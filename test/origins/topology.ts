@@ -8,7 +8,8 @@
  *     cluster of leaves    three members -> target
  *     extending cluster    target -> three members -> (uplink) a cluster whose JetStream they extend
  *
- * No server can dial around a line: none advertises its leaf port, and members advertise a closed route port.
+ * No server can dial around a line, because all advertise a closed port. `no_advertise` alone would not
+ * do: a hub before 2.15 still sends its own address.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,7 +24,8 @@ export const PORTS_OF_A_RUN = 25;
 export const IMPORTED = { api: "JS.imported.API", deliver: "copies" };
 const VISIT = 3000;
 /** In memory where possible, because the syncs of hundreds of servers would wait for each other. */
-const STORES = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
+const STORES = mkdtempSync(join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "frond-origins-"));
+process.on("exit", () => rmSync(STORES, { recursive: true, force: true, maxRetries: 3 }));
 
 const ACCOUNTS = `
 accounts {
@@ -60,7 +62,7 @@ export class Topology {
   readonly #programs: Programs;
   readonly #ports: number[];
   readonly #closedPort: number;
-  readonly #dir = mkdtempSync(join(STORES, "frond-origins-"));
+  readonly #dir = mkdtempSync(join(STORES, "run-"));
   readonly #servers: ServerProcess[] = [];
   readonly #visitorLine = new Line();
   #visits: NodeJS.Timeout | undefined;
@@ -93,7 +95,7 @@ export class Topology {
     await this.#startOrigins("origin", origins, above);
     const login = place === "import" ? "edge:edge@" : "";
     const remotes = isHub ? [] : [await remote(lines.target, origins, login)];
-    await target.start(`jetstream { domain: target, store_dir: "." }${leafnodes(target, remotes)}`);
+    await target.start(`jetstream { domain: target, store_dir: "." }${this.#leafnodes(target, remotes)}`);
     if (visitor !== "none") await this.#startVisitor(visitor === "target" ? [target] : origins);
   }
 
@@ -124,7 +126,7 @@ export class Topology {
     await Promise.all(
       servers.map(async (server) => {
         const cluster = servers.length === 1 ? "" : await this.#cluster(name, server, servers);
-        await server.start(jetstream + ACCOUNTS + cluster + leafnodes(server, remotes));
+        await server.start(jetstream + ACCOUNTS + cluster + this.#leafnodes(server, remotes));
       }),
     );
   }
@@ -148,10 +150,18 @@ cluster {
 }`;
   }
 
+  #leafnodes({ ports }: ServerProcess, remotes: readonly string[]): string {
+    return `
+leafnodes {
+  listen: "127.0.0.1:${ports.leaf}", no_advertise: true, advertise: "127.0.0.1:${this.#closedPort}"
+  remotes: [${remotes.join(", ")}]
+}`;
+  }
+
   /** A leaf node whose link comes and goes. */
   async #startVisitor(hubs: readonly ServerProcess[]): Promise<void> {
     const visitor = this.#server("visitor", this.#programs.visitor);
-    await visitor.start(leafnodes(visitor, [await remote(this.#visitorLine, hubs, "")]));
+    await visitor.start(this.#leafnodes(visitor, [await remote(this.#visitorLine, hubs, "")]));
     this.#visits = setInterval(() => void this.#visitorLine.reset("both"), VISIT);
   }
 }
@@ -165,9 +175,4 @@ async function remote(
   const addresses = await Promise.all(hubs.map(({ ports }) => line.to(ports.leaf)));
   const urls = addresses.map((address) => `"nats://${login}${address}"`);
   return `{ urls: [${urls.join(", ")}], no_randomize: true, account: "${account}" }`;
-}
-
-function leafnodes({ ports }: ServerProcess, remotes: readonly string[]): string {
-  return `
-leafnodes { listen: "127.0.0.1:${ports.leaf}", no_advertise: true, remotes: [${remotes.join(", ")}] }`;
 }

@@ -8,18 +8,26 @@ const NEIGHBOURS = 3;
 
 export type Defect = "loses" | "repeats" | "stops" | "resumes later";
 
-export function defectsOf({ due, stored }: Outcome): Defect[] {
+/** The messages that the target lacks, although it has a later one. */
+function lostOf({ due, stored }: Outcome): number {
+  const newest = Math.max(0, ...stored);
+  return due.filter((number) => number < newest && !stored.includes(number)).length;
+}
+
+export function defectsOf(outcome: Outcome): Defect[] {
+  const { due, stored } = outcome;
   const newest = Math.max(0, ...stored);
   const defects: Defect[] = [];
-  if (due.some((number) => number < newest && !stored.includes(number))) defects.push("loses");
+  if (lostOf(outcome) > 0) defects.push("loses");
   if (stored.some((number, i) => number <= (stored[i - 1] ?? 0))) defects.push("repeats");
   if (due.some((number) => number > newest)) defects.push("stops");
   return defects;
 }
 
-/** The defects of `after` that `before` does not have. */
+/** The defects of `after` that `before` does not have, and a much greater loss. */
 export function regressionsOf(before: Outcome, after: Outcome): Defect[] {
-  const known = defectsOf(before);
+  const losesMore = lostOf(after) > 2 * lostOf(before) + NEIGHBOURS;
+  const known = defectsOf(before).filter((defect) => defect !== "loses" || !losesMore);
   const defects = defectsOf(after).filter((defect) => !known.includes(defect));
   return extraDelay(before, after) > MAX_EXTRA_DELAY ? [...defects, "resumes later"] : defects;
 }
