@@ -1,5 +1,7 @@
 /** A command names the error of each server, when it connects and when it reconnects. */
-import { equal, match } from "node:assert/strict";
+import { doesNotMatch, equal, match } from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { defaultOptions, optionsFromObject } from "../../src/config/index.ts";
 import { TrialLogin } from "../../src/server/fleet/trial-login.ts";
@@ -23,6 +25,21 @@ test("a failed login names each server's error, unless they are the same", async
     ),
   );
   match(await errorAt(closed, alsoClosed), /nats: no servers available for connection\n$/);
+});
+
+test("the list advises starting the members only if none has answered", async (t) => {
+  const [closed] = await reservePorts(1);
+  const silent = createServer((socket) => socket.on("error", () => {}).unref());
+  await once(silent.listen(0, "127.0.0.1"), "listening");
+  t.after(() => silent.close());
+  const { server } = await start(t, { authorization: { token: "secret" } });
+  const errorAt = async (timeout: string, ...ports: unknown[]): Promise<string> => {
+    const urls = ports.map((one) => `127.0.0.1:${String(one)}`).join();
+    return (await new Desk(t).run(["--timeout", timeout, "-s", urls, "fleet", "ls"])).err;
+  };
+  const advice = /Start the hub's members at 127/;
+  match(await errorAt("1s", closed, (silent.address() as AddressInfo).port), advice);
+  doesNotMatch(await errorAt("60s", server.inner.clientPort, closed), advice);
 });
 
 test("a device's trial login names the error at each address", async (t) => {

@@ -10,7 +10,11 @@ import {
 import { readConsumers, readSomeConsumers } from "../../src/office/manager/consumers.ts";
 
 const NAMES = Array.from({ length: 20_000 }, (_, i) => `pump-${i}`);
-const STREAM = { state: { consumer_count: NAMES.length }, cluster: { name: "C" } } as StreamInfo;
+const STREAM = {
+  config: { name: "FLEET_COMMANDS" },
+  state: { consumer_count: NAMES.length },
+  cluster: { name: "C" },
+} as StreamInfo;
 
 const infoOf = (name: string) => ({
   name,
@@ -62,6 +66,13 @@ test("a dead member delays the list by few waits", async (t) => {
   const { api, seen } = cluster(t, 20, (name) => name.endsWith("3"));
   await readConsumers(api, STREAM, []);
   equal(seen.now, 3 * 4000);
+});
+
+test("a member that the stream shows as dead costs no wait for a small first round", async (t) => {
+  const { api, seen } = cluster(t, 20, (name) => name.endsWith("3"));
+  const replicas = [{ name: "b", active: 60e9 }];
+  await readConsumers(api, { ...STREAM, cluster: { name: "C", leader: "a", replicas } }, []);
+  equal(seen.now, 2 * 4000);
 });
 
 test("a group is read without the other consumers", async (t) => {

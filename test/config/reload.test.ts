@@ -115,6 +115,11 @@ const COLD: readonly { before?: string; after: string; refusal: string }[] = [
     refusal: "config reload not supported for HTTPHost: old=0.0.0.0, new=127.0.0.1",
   },
   {
+    before: "http: 1",
+    after: 'http: "localhost:1"',
+    refusal: "config reload not supported for HTTPHost: old=0.0.0.0, new=localhost",
+  },
+  {
     after: "lame_duck_duration: 60s",
     refusal: "config reload not supported for LameDuckDuration: old=2m0s, new=1m0s",
   },

@@ -138,7 +138,8 @@ export function consumerRequest(
 /**
  * A request that every origin refuses, so it changes nothing there. It has the subjects of the real
  * one, and needs no further permission. In a cluster, `direct` makes the stream's leader answer it.
- * Otherwise the meta leader would, which may be out of reach while the stream works.
+ * Otherwise the meta leader would, which may be out of reach while the stream works. The meta leader
+ * still answers a work queue's real request, so there an echo can overtake the response.
  */
 export function echoRequest(
   target: SourcingTarget,

@@ -10,6 +10,7 @@ import {
   type StreamConfig,
   type StreamInfo,
 } from "./api.ts";
+import { membersOf } from "./health/member-problems.ts";
 import type { Omissions } from "./health/stream-list.ts";
 import { commandSubjects } from "./subjects.ts";
 import { commas, someOf } from "./words.ts";
@@ -81,7 +82,7 @@ export async function readConsumers(
   // A call costs about twice as much as an entry of a page.
   const isByName = names !== undefined && count > PAGE_SIZE && 2 * names.length < count;
   const found = isByName ? await readByName(api, stream, names).catch(() => null) : null;
-  return found ?? readPages(api, count, gaps, offline);
+  return found ?? readPages(api, stream, gaps, offline);
 }
 
 /** Rejects at the first fault. Pages explain it, and wait only once for a dead member. */
@@ -105,7 +106,7 @@ async function readByName(
 
 async function readPages(
   api: JetStreamApi,
-  count: number,
+  stream: StreamInfo,
   gaps: string[],
   offline: Map<string, string>,
 ): Promise<Map<string, ConsumerInfo | null>> {
@@ -113,10 +114,11 @@ async function readPages(
   /** Somebody who reads the commands has a consumer too. */
   const others = new Set<string>();
   let [total, cause] = [
-    count,
+    stream.state.consumer_count,
     "the hub has no leader for their consumers, as when a member is down",
   ];
-  let hasWaited = false;
+  // While a member is down, every round takes 4 s, so the rounds are as few as possible.
+  let isMemberDown = membersOf([stream]).problems.length > 0;
   const readPage = async (offset: number): Promise<void> => {
     const page = await api.callWithRetries<Page>(
       `CONSUMER.LIST.${COMMANDS_STREAM}`,
@@ -124,7 +126,7 @@ async function readPages(
       PAGE_TIMEOUT,
     );
     total = Math.max(total, page.total);
-    hasWaited ||= Boolean(page.missing?.length);
+    isMemberDown ||= Boolean(page.missing?.length);
     for (const info of page.consumers ?? []) {
       if (!info.name) continue;
       found.set(info.name, isLeaderless(info) ? null : info);
@@ -136,7 +138,7 @@ async function readPages(
       if (found.has(name)) offline.set(name, reason);
   };
   // The stream's count can be too low, because in a cluster it may be that of one member.
-  for (let [next, width] = [0, FIRST_PAGES]; next === 0 || next < total;) {
+  for (let [next, width] = [0, isMemberDown ? MAX_PAGES : FIRST_PAGES]; next === 0 || next < total;) {
     const [offsets, began] = [[] as number[], performance.now()];
     for (; (next === 0 || next < total) && offsets.length < width; next += PAGE_SIZE)
       offsets.push(next);
@@ -145,7 +147,7 @@ async function readPages(
       [total, next] = [Infinity, Infinity];
     });
     const fitting = Math.floor((width * ROUND_TIME) / (performance.now() - began));
-    width = hasWaited ? MAX_PAGES : Math.min(Math.max(fitting, MIN_PAGES), MAX_PAGES);
+    width = isMemberDown ? MAX_PAGES : Math.min(Math.max(fitting, MIN_PAGES), MAX_PAGES);
   }
   if (found.size < total)
     for (const name of await api.consumerNames()) found.set(name, found.get(name) ?? null);
@@ -187,7 +189,7 @@ export async function readSomeConsumers(
   // A single server with an uplink or a cluster name gives a blank answer for a consumer without
   // commands. Only the list tells it from a member.
   if (stream.cluster.replicas === undefined)
-    return readPages(api, stream.state.consumer_count, [], new Map());
+    return readPages(api, stream, [], new Map());
   for (const name of blank) found.set(name, null);
   return found;
 }

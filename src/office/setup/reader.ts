@@ -17,15 +17,16 @@ import {
   type ReplaceKeys,
   trustedAuthorities,
 } from "./office.ts";
-import { hubUrls } from "./plan.ts";
+import { hubUrls, isCluster } from "./plan.ts";
 
 const inboxOf = (name: string): string => `_INBOX.${name}`;
 
 /**
  * A reader gets no message of the commands or results, which can hold a configuration or a log. It may
  * subscribe only to its inbox, because a confining hub accepts those subjects for replies and deliveries.
+ * `mayPing`: it may ask a cluster's members and fronts for a sign of life.
  */
-function readerPermissions(name: string, hasFronts: boolean): Permissions {
+function readerPermissions(name: string, mayPing: boolean): Permissions {
   const own = `${READINGS_STREAM}.${name}`;
   const calls = [
     "INFO",
@@ -53,7 +54,7 @@ function readerPermissions(name: string, hasFronts: boolean): Permissions {
     publish: [
       ...calls.map((call) => `$JS.API.${call}`),
       ...acks,
-      ...(hasFronts ? [ACCOUNT_PING] : []),
+      ...(mayPing ? [ACCOUNT_PING] : []),
     ],
     subscribe: [`${inboxOf(name)}.>`],
   };
@@ -87,7 +88,7 @@ export function issueReader(
     const path = folder.path(`readers/${name}.tar`);
     let key: ReaderReport["key"] = account.hasUser(name) ? "kept" : "created";
     if (key === "created") await checkNoKeyIsLost(path, account, READER_CREDS);
-    const permissions = readerPermissions(name, record.fronts !== undefined);
+    const permissions = readerPermissions(name, isCluster(record));
     let login = await account.ensureLimitedUser(name, permissions, readerPermissions(name, false));
     if (!account.admits(login)) {
       if (replaceKeys === null) {

@@ -66,7 +66,9 @@ export class Front {
     const pausedLinks = this.#batches?.pausedLinks ?? 0;
     return {
       members: this.#members.length,
-      memberNames: this.#members.map(({ name }) => name),
+      memberNames: this.#members
+        .filter((member) => ![...this.#accounts].some((name) => this.#lacksRoute(member, name)))
+        .map(({ name }) => name),
       pausedLinks,
       fault: this.isCutOff ? this.#fault : null,
     };
@@ -143,12 +145,14 @@ export class Front {
   }
 
   get #unroutedAccount(): string | undefined {
+    const members = this.#members;
+    return [...this.#accounts].find((name) => members.every((one) => this.#lacksRoute(one, name)));
+  }
+
+  #lacksRoute(member: Member, accountName: string): boolean {
     const { accounts, options } = this.#host.engine;
-    const [members, { route }] = [this.#members, options];
-    return [...this.#accounts].find((name) => {
-      const account = accounts.get(name);
-      return account && route && members.every((one) => one.routeOf(account, route) === null);
-    });
+    const [account, { route }] = [accounts.get(accountName), options];
+    return Boolean(account && route && member.routeOf(account, route) === null);
   }
 
   get #fault(): string {

@@ -4,7 +4,11 @@ import type { JsonObject, MonitorState } from "../../monitoring/index.ts";
 
 export function frontReport(state: MonitorState, accounts: readonly string[]): JsonObject {
   if (!state.front) return {};
-  const expires = state.config.tlsCertNotAfter;
+  const { config } = state;
+  // An edited front.conf may give each port its own certificate.
+  const [expires = null] = [config, config.leaf, config.websocket, config.cluster]
+    .flatMap((port) => port?.tlsCertNotAfter ?? [])
+    .toSorted((a, b) => a - b);
   const facts = accounts.length === 1 ? state.account(accounts[0] ?? "") : null;
   const times = [...(facts?.revokedUsers.values() ?? [])];
   const newest = times.reduce((latest, time) => Math.max(latest, time), 0);

@@ -64,7 +64,7 @@ async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promi
     if (fronts.length === 0) await linkTo(third, device);
     faults.routes?.begin();
     await device.publish(10);
-    await inside.fails(/acme-hub-3 cannot reach acme-hub-1, acme-hub-2.*check the routes/, third);
+    await inside.fails(/acme-hub-3 cannot reach acme-hub-1, acme-hub-2.*check the routes/, true);
     if (fronts.length > 0) {
       await watch.shows("member_missing", third);
       await fleet.catchesUp();

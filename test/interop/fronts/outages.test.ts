@@ -49,7 +49,7 @@ async function restarts(t: TestContext, hosts: readonly string[]): Promise<void>
     await Promise.all([
       watch.fails(
         /acme-hub-1 cannot reach acme-hub-2, acme-hub-3.*Start the members that are down/,
-        members[0],
+        true,
       ),
       // Longer than a front waits before it closes its links.
       sleep(35_000),
@@ -80,7 +80,7 @@ async function restarts(t: TestContext, hosts: readonly string[]): Promise<void>
     await first?.start();
     await watch.fails(
       /acme-hub-1 cannot reach any other member.*Start the members that are down/,
-      first,
+      true,
     );
     await Promise.all(others.map((member) => member.start()));
     await Promise.all(fronts.map((front) => front.healthy()));

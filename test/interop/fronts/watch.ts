@@ -14,7 +14,7 @@ const LATE = /^.*readings_waiting.*\n/gm;
 /** For example "member_missing acme-hub-3". */
 const problemsIn = (scrape: string): string[] =>
   [...scrape.matchAll(/^frond_fleet_problem\{code="(\w+)".*?(?:server_name="(.*)")?\} 1$/gm)].map(
-    ([, code, name]) => `${code} ${name}`,
+    ([, code, name]) => (name === undefined ? `${code}` : `${code} ${name}`),
   );
 
 export class Watch {
@@ -94,9 +94,9 @@ export class Watch {
   }
 
   /** Waits until the office cannot read the devices. The list must say why, and the alerts must fire. */
-  async fails(reason: RegExp, withoutQuorum?: Machine): Promise<void> {
+  async fails(reason: RegExp, lacksQuorum = false): Promise<void> {
     await this.lists(1, (text) => reason.test(text));
-    const problem = withoutQuorum ? `no_quorum ${withoutQuorum.serverName}` : "";
+    const problem = lacksQuorum ? "no_quorum" : "";
     const scrape = await this.scrape(
       (text) => /^frond_fleet_complete 0$/m.test(text) && problemsIn(text).join() === problem,
     );

@@ -47,17 +47,6 @@ const READ_AT_EACH_USE = [
   ...inEach("tls leafnodes.tls leafnodes.remotes.tls", FIRST),
 ];
 
-/** The remote reconnects, and reads them for its new link. */
-const READ_FOR_A_NEW_LINK = [
-  ...of("leafnodes.remotes", "denyImports allowImports wsCompression wsNoMasking requestIsolation"),
-  ...of("leafnodes.remotes", "maxPending pendingPolicy maxLag filter"),
-  ...of("leafnodes.remotes.compression", "mode rttThresholds"),
-  ...of("leafnodes.remotes.proxy", "url username password timeout"),
-  ...of("leafnodes.remotes.proxy.tls", "certFile keyFile caFile certs.certFile certs.keyFile"),
-  ...of("leafnodes.remotes.proxy.tls", "insecure cipherSuites curvePreferences minVersion"),
-  ...of("leafnodes.remotes.proxy.tls", "pinnedCerts timeout"),
-];
-
 /** Loading the configuration has already checked them, or has copied them into other members. */
 const USED_WHILE_LOADING = [
   ...of("", "reloadBounds jetstream.storeDir"),
@@ -88,7 +77,6 @@ export const UNUSED_BLOCKS =
 export const EXPLAINED: ReadonlySet<string> = new Set([
   ...OF_THE_PROCESS,
   ...READ_AT_EACH_USE,
-  ...READ_FOR_A_NEW_LINK,
   ...USED_WHILE_LOADING,
   ...WITHOUT_EFFECT,
 ]);

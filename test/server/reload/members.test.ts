@@ -1,13 +1,13 @@
 /**
  * A reload ignores no member of `Options` silently. The test changes each member in turn on a running
- * server, which must refuse the reload, warn, or read the new value. Any other member needs an entry in
- * `explained-members.ts`. Those that are read at each use follow a reload only if no old block is kept.
+ * server, which must refuse the reload, warn, reconnect a remote, or read the new value. Any other member
+ * needs an entry in `explained-members.ts`, and is not changed. Those that are read at each use follow a reload only if no old block is kept.
  */
 import { deepEqual, equal } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { diffOptions, type Options } from "../../../src/config/index.ts";
+import { diffOptions, needsNewLink, type Options } from "../../../src/config/index.ts";
 import { StartError } from "../../../src/server/index.ts";
 import { FrondServer } from "../../../src/server/server.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -56,7 +56,7 @@ function safeValues({ path, values }: Member, current: unknown, port: number): r
   return /dir$/i.test(path) ? [directory()] : values;
 }
 
-/** "refused", "warned", "read", or "" if the reload has done nothing about the change. */
+/** "refused", "reconnects", "warned", "read", or "" if the reload has done nothing about the change. */
 async function outcomeOf(scene: Scene, member: Member, port: number): Promise<string> {
   const { server, options: base, log } = scene;
   const [path, next] = [member.path.split("."), structuredClone(base)];
@@ -66,6 +66,8 @@ async function outcomeOf(scene: Scene, member: Member, port: number): Promise<st
   const values = safeValues(member, holder[name], port);
   holder[name] = values.find((one) => JSON.stringify(one) !== old) ?? {};
   if (diffOptions(base, next).refusals.length > 0) return "refused";
+  const [remote, nextRemote] = [base, next].map(({ leafnodes }) => leafnodes.remotes[0]);
+  if (remote && nextRemote && needsNewLink(remote, nextRemote)) return "reconnects";
   let isRead = false;
   const onRead = (): void => void (isRead = true);
   if (path.length > 1) watch(next, path, onRead);

@@ -35,6 +35,7 @@ export async function frontProblems(
   });
   const certificates = [...reports].map(([name, { tls_cert_not_after = "" }]) => ({
     isAuthority: false,
+    isOfFront: true,
     name,
     expires: Date.parse(tls_cert_not_after),
   }));

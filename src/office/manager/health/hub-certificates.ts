@@ -8,6 +8,8 @@ const WARNING_TIME = 30 * 86_400_000;
 
 export interface HubCertificate {
   readonly isAuthority: boolean;
+  /** `name` is then that of a front, and not the certificate's. */
+  readonly isOfFront?: boolean;
   readonly name: string;
   readonly expires: number;
 }
@@ -33,13 +35,14 @@ export function certificateProblems(
 ): Problem[] {
   const problems = certificates
     .filter(({ expires }) => expires - now < WARNING_TIME)
-    .map(({ isAuthority, name, expires }) => {
-      const what = `The hub's certificate${isAuthority ? " authority" : ""}${name && ` "${name}"`}`;
+    .map(({ isAuthority, isOfFront, name, expires }) => {
+      const what = isOfFront ? `The certificate of the front "${name}"` : `The hub's certificate${isAuthority ? " authority" : ""}${name && ` "${name}"`}`;
       const when = expires > now ? `expires in ${roughDuration(expires - now)},` : "has expired";
       const date = new Date(expires).toISOString().slice(0, 10);
       return problemOf(
         isAuthority ? "hub_authority_expiring" : "hub_certificate_expiring",
         `${what} ${when} on ${date}`,
+        isOfFront ? [name] : [],
       );
     });
   return [...new Map(problems.map((problem) => [problem.text, problem])).values()];

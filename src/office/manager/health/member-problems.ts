@@ -106,7 +106,9 @@ export async function checkQuorum(
   const { cluster: own, server_name: asked = "" } = api.nc.info ?? {};
   const info = stream instanceof ApiError ? null : stream;
   const { name, leader, replicas = [] } = info?.cluster ?? {};
-  const isLeaderless = info ? name === own && !leader : hasCode(stream, CODES.unavailable);
+  // With a domain or an import, the error may come from another cluster than the office's own.
+  const isOwnError = api.prefix === "$JS.API" && hasCode(stream, CODES.unavailable);
+  const isLeaderless = info ? name === own && !leader : isOwnError;
   if (!own || !isLeaderless) return;
   // Whatever its size, a cluster needs two members for a majority.
   const majority = Math.max(2, Math.floor((info?.config.num_replicas ?? 0) / 2) + 1);
@@ -123,5 +125,6 @@ export async function checkQuorum(
     present.size >= majority
       ? `The members ${someOf([...present].toSorted())} answer, but have elected no leader`
       : `The member ${someOf([asked])} cannot reach ${others}, so its streams have no leader`;
-  throw new NoQuorum(problemOf("no_quorum", text, [asked]), cause);
+  // The problem has no `servers`, because either side of a partition may be the faulty one.
+  throw new NoQuorum(problemOf("no_quorum", text), cause);
 }

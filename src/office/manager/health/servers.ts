@@ -8,8 +8,9 @@ const MAX_ANSWER_TIME = 3000;
 
 /** What a front adds to its answer. One of 1.0.0 adds nothing. */
 export interface FrontReport {
+  /** The earliest expiry of its ports' certificates. */
   readonly tls_cert_not_after?: string;
-  /** The names of the members to which it has a route. */
+  /** The names of the members to which it has a route for its devices' accounts. */
   readonly front_members?: readonly string[];
   /** The number of the account's revocations, and the time of the newest in milliseconds. */
   readonly front_revocations?: { readonly count: number; readonly newest: number };

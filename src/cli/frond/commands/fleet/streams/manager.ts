@@ -1,7 +1,9 @@
 /** Connects a fleet manager with the command's login. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { errors } from "@nats-io/transport-node";
 import { FleetManager } from "../../../../../office/manager/index.ts";
+import { failuresBefore } from "../../../client/connect-errors.ts";
 import { serverList, type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError, isUnreachable } from "../../../errors.ts";
@@ -26,12 +28,19 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
   });
 }
 
+/** Whether every server was out of reach or silent. One that has refused the login is not down. */
+function hasNoAnswer(cause: unknown): boolean {
+  const all = [...failuresBefore(cause).values()];
+  const isDown = (one: unknown): boolean => one instanceof Error && isUnreachable(one);
+  if (all.length === 0) return isDown(cause);
+  return all.every((one) => isDown(one) || one instanceof errors.TimeoutError);
+}
+
 /** For `catch`. If no member of a cluster answers, the client's error names none of them. */
 export const namingMembers =
   (to: Target) =>
   (error: unknown): never => {
-    if (!(error instanceof CliError && error.cause instanceof Error && isUnreachable(error.cause)))
-      throw error;
+    if (!(error instanceof CliError && hasNoAnswer(error.cause))) throw error;
     const hosts = serverList(to.settings.url).map(({ host }) => host);
     if (hosts.length < 2) throw error;
     const advice = `Start the hub's members at ${hosts.join(", ")}, or check the network to them`;
