@@ -85,7 +85,10 @@ class Comparison {
       ]);
     } catch (error) {
       this.totals.failures++;
-      const what = error instanceof TargetFailure ? "the target has crashed or hung" : "it could not be played";
+      const what =
+        error instanceof TargetFailure
+          ? "the target has crashed or hung"
+          : "it could not be played";
       report("FAULT", scenario, what, [String(error)]);
     }
   }
@@ -103,7 +106,8 @@ class Comparison {
         if (target === "before") checkIsSound(run);
         return run;
       } catch (error) {
-        if ((error instanceof TargetFailure && target === "after") || attempt === ATTEMPTS) throw error;
+        if ((error instanceof TargetFailure && target === "after") || attempt === ATTEMPTS)
+          throw error;
         console.log(`RETRY seed ${scenario.seed}: ${String(error)}`);
       }
     }
@@ -129,7 +133,10 @@ class Comparison {
     }
     this.totals.failures++;
     const warnings = after.log.filter((line) => /\[(WRN|ERR)\]/.test(line)).slice(-LOG_LINES);
-    report("FAULT", scenario, what, [...outcomeLines(first.keys(), { before, after }), ...warnings]);
+    report("FAULT", scenario, what, [
+      ...outcomeLines(first.keys(), { before, after }),
+      ...warnings,
+    ]);
   }
 
   async #noteLimits(scenario: Scenario, before: Run, after: Run): Promise<void> {

@@ -11,7 +11,13 @@ const ALL = Array.from({ length: 20 }, (_, i) => i + 1);
 const without = (number: number) => ALL.filter((other) => other !== number);
 
 function outcome(stored: number[], delays: Record<number, number> = {}): Outcome {
-  return { due: ALL, stored, delays: new Map(stored.map((n) => [n, delays[n] ?? 1])), hadStarted: true, error: "" };
+  return {
+    due: ALL,
+    stored,
+    delays: new Map(stored.map((n) => [n, delays[n] ?? 1])),
+    hadStarted: true,
+    error: "",
+  };
 }
 
 test("a loss, a repeat and a stop count only if the previous release lacks them", () => {

@@ -95,7 +95,9 @@ export class Topology {
     await this.#startOrigins("origin", origins, above);
     const login = place === "import" ? "edge:edge@" : "";
     const remotes = isHub ? [] : [await remote(lines.target, origins, login)];
-    await target.start(`jetstream { domain: target, store_dir: "." }${this.#leafnodes(target, remotes)}`);
+    await target.start(
+      `jetstream { domain: target, store_dir: "." }${this.#leafnodes(target, remotes)}`,
+    );
     if (visitor !== "none") await this.#startVisitor(visitor === "target" ? [target] : origins);
   }
 

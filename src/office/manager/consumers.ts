@@ -138,7 +138,10 @@ async function readPages(
       if (found.has(name)) offline.set(name, reason);
   };
   // The stream's count can be too low, because in a cluster it may be that of one member.
-  for (let [next, width] = [0, isMemberDown ? MAX_PAGES : FIRST_PAGES]; next === 0 || next < total;) {
+  for (
+    let [next, width] = [0, isMemberDown ? MAX_PAGES : FIRST_PAGES];
+    next === 0 || next < total;
+  ) {
     const [offsets, began] = [[] as number[], performance.now()];
     for (; (next === 0 || next < total) && offsets.length < width; next += PAGE_SIZE)
       offsets.push(next);
@@ -188,8 +191,7 @@ export async function readSomeConsumers(
   if (blank.length === 0 || !stream.cluster?.name) return found;
   // A single server with an uplink or a cluster name gives a blank answer for a consumer without
   // commands. Only the list tells it from a member.
-  if (stream.cluster.replicas === undefined)
-    return readPages(api, stream, [], new Map());
+  if (stream.cluster.replicas === undefined) return readPages(api, stream, [], new Map());
   for (const name of blank) found.set(name, null);
   return found;
 }

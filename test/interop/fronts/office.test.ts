@@ -141,7 +141,10 @@ test("the office's commands work with fronts", { skip }, async (t) => {
         "acme-front-1",
         "acme-front-2",
       ]);
-      deepEqual(late.flatMap(({ servers = [] }) => servers).toSorted(), ["acme-front-1", "acme-front-2"]);
+      deepEqual(late.flatMap(({ servers = [] }) => servers).toSorted(), [
+        "acme-front-1",
+        "acme-front-2",
+      ]);
     },
   );
 

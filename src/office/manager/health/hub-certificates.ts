@@ -36,7 +36,9 @@ export function certificateProblems(
   const problems = certificates
     .filter(({ expires }) => expires - now < WARNING_TIME)
     .map(({ isAuthority, isOfFront, name, expires }) => {
-      const what = isOfFront ? `The certificate of the front "${name}"` : `The hub's certificate${isAuthority ? " authority" : ""}${name && ` "${name}"`}`;
+      const what = isOfFront
+        ? `The certificate of the front "${name}"`
+        : `The hub's certificate${isAuthority ? " authority" : ""}${name && ` "${name}"`}`;
       const when = expires > now ? `expires in ${roughDuration(expires - now)},` : "has expired";
       const date = new Date(expires).toISOString().slice(0, 10);
       return problemOf(
