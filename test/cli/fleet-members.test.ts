@@ -1,8 +1,14 @@
 /** Which states of a stream's replicas count as a member's fault. A real cluster shows most of them only for a moment. */
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import type { Replica, StreamInfo } from "../../src/office/manager/api.ts";
-import { membersOf } from "../../src/office/manager/health/member-problems.ts";
+import {
+  ApiError,
+  CODES,
+  type JetStreamApi,
+  type Replica,
+  type StreamInfo,
+} from "../../src/office/manager/api.ts";
+import { checkQuorum, membersOf } from "../../src/office/manager/health/member-problems.ts";
 
 const SECOND = 1e9;
 
@@ -32,4 +38,18 @@ test("a candidate without votes has no quorum, but an election is no problem", (
   deepEqual(problems([{ ...a, active: SECOND }, { ...b, active: SECOND }, c]), []);
   deepEqual(problems([a, { ...b, active: 5 * SECOND }, c]), []);
   deepEqual(problems([a, b, c]), []);
+});
+
+test("the office's own server is not blamed for the error of another domain", async () => {
+  const server = { name: "own", cluster: "own", jetstream: true };
+  const nc = {
+    info: { cluster: "own", server_name: "own" },
+    rtt: async () => 0,
+    requestMany: async () => [{ json: () => ({ server }) }],
+  };
+  const error = new ApiError(CODES.unavailable, "JetStream system temporarily unavailable");
+  const check = (prefix: string) =>
+    checkQuorum({ nc, prefix, timeout: 1000 } as unknown as JetStreamApi, error, error);
+  await rejects(check("$JS.API"), /The member own cannot reach any other member/);
+  await check("$JS.hub.API");
 });

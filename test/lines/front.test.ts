@@ -135,6 +135,22 @@ test("the route of another account does not count", async (t) => {
   equal(site.health("x"), "ok");
 });
 
+test("a front does not report a member to which only other accounts have a route", async (t) => {
+  const site = await withDevice(t);
+  const front = site.server("x");
+  const { engine } = front;
+  const reported = () => front.monitorState().front?.memberNames?.length;
+  site.refuses = (...ends) => ends.includes("x") && !ends.includes("pump");
+  const member = [...engine.cluster.members].find(({ name }) => name === MEMBERS[0]);
+  for (const link of engine.cluster.members.routesOf(engine.global, engine.options.route))
+    if (member?.routes.includes(link)) front.closeLink(link, "Read Error");
+  await run(35 * SECOND);
+  deepEqual([reported(), site.frontOf("pump")], [MEMBERS.length - 1, "x"]);
+  site.refuses = () => false;
+  await run(5 * SECOND);
+  equal(reported(), MEMBERS.length);
+});
+
 test("a missing route that no device uses closes no link", async (t) => {
   const site = await withDevice(t);
   const front = site.server("x");

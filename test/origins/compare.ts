@@ -15,8 +15,8 @@ const RUNS_AT_ONCE = 18 * Math.min(availableParallelism(), 2);
 /** Servers need their CPU time at the start, so the runs do not start together. */
 const START_INTERVAL = 500;
 /**
- * Real time varies, so a follower fails only if it is worse in this many pairs of runs. Its case is
- * repeated until it has that count, or until it has been no worse in two pairs.
+ * Real time varies, so a suspect case is repeated. A follower fails if this many of its runs, of at most
+ * one more, are worse than every run of the previous release.
  */
 const CONFIRMATIONS = 3;
 /** A cluster of nats-server sometimes does not form, or refuses a stream after its faults. */
@@ -85,11 +85,7 @@ class Comparison {
       ]);
     } catch (error) {
       this.totals.failures++;
-      const what =
-        error instanceof TargetFailure
-          ? "the target has crashed or hung"
-          : "it could not be played";
-      report("FAULT", scenario, what, [String(error)]);
+      report("FAULT", scenario, "it could not be played to its end", [String(error)]);
     }
   }
 
@@ -103,12 +99,13 @@ class Comparison {
     for (let attempt = 1; ; attempt++) {
       try {
         const run = await this.#slots.use((ports) => play(scenario, programs, ports));
-        if (target === "before") checkIsSound(run);
+        checkIsSound(run, target === "before");
         return run;
       } catch (error) {
+        const text = `${target}: ${String(error)}`;
         if ((error instanceof TargetFailure && target === "after") || attempt === ATTEMPTS)
-          throw error;
-        console.log(`RETRY seed ${scenario.seed}: ${String(error)}`);
+          throw new Error(text, { cause: error });
+        console.log(`RETRY seed ${scenario.seed}, ${text}`);
       }
     }
   }
@@ -120,13 +117,17 @@ class Comparison {
   async #confirm(scenario: Scenario, before: Run, after: Run): Promise<void> {
     const first = regressions(before, after);
     if (first.size === 0) return;
-    const again = async () => regressions(...(await this.#pair(scenario)));
-    const found = [first, ...(await Promise.all([again(), again()]))];
-    const count = (name: FollowerName): number => found.filter((one) => one.has(name)).length;
+    const pairs = [
+      [before, after] as const,
+      ...(await Promise.all([this.#pair(scenario), this.#pair(scenario)])),
+    ];
+    const count = (name: FollowerName): number =>
+      pairs.filter(([, later]) => pairs.every(([earlier]) => regressions(earlier, later).has(name)))
+        .length;
     const most = (): number => Math.max(...[...first.keys()].map(count));
-    if (most() === CONFIRMATIONS - 1) found.push(await again());
+    if (most() === CONFIRMATIONS - 1) pairs.push(await this.#pair(scenario));
     const texts = [...first].map(([name, text]) => `${name} ${text} in ${count(name)}`);
-    const what = `of ${found.length} pairs, ${texts.join(", ")}`;
+    const what = `of ${pairs.length} pairs, ${texts.join(", ")}`;
     if (most() < CONFIRMATIONS) {
       this.totals.unconfirmed++;
       return console.log(`RETRY seed ${scenario.seed}: ${what}`);
@@ -159,10 +160,12 @@ function outcomeOf({ outcomes }: Run, name: FollowerName) {
   return outcome;
 }
 
-/** A case in which the previous release never copies, or has nothing to copy, would pass whatever the build does. */
-function checkIsSound({ outcomes }: Run): void {
-  for (const [name, { hadStarted, due }] of outcomes)
-    if (!hadStarted || due.length === 0) throw new Error(`the ${name} has had nothing to copy`);
+/** A case in which the previous release never copies, or in which nothing is published, would pass whatever the build does. */
+function checkIsSound({ outcomes }: Run, mustStart: boolean): void {
+  for (const [name, { hadStarted, due }] of outcomes) {
+    if (mustStart && !hadStarted) throw new Error(`the ${name} has not started`);
+    if (due.length === 0) throw new Error(`the ${name} has had nothing to copy`);
+  }
 }
 
 /** The followers that are worse, each with its defects. */

@@ -24,11 +24,12 @@ export function defectsOf(outcome: Outcome): Defect[] {
   return defects;
 }
 
-/** The defects of `after` that `before` does not have, and a much greater loss. */
+/** The defects of `after` that `before` does not have, or has to a much smaller degree. */
 export function regressionsOf(before: Outcome, after: Outcome): Defect[] {
-  const losesMore = lostOf(after) > 2 * lostOf(before) + NEIGHBOURS;
-  const known = defectsOf(before).filter((defect) => defect !== "loses" || !losesMore);
-  const defects = defectsOf(after).filter((defect) => !known.includes(defect));
+  const known = new Set(defectsOf(before));
+  if (lostOf(after) > 2 * lostOf(before) + NEIGHBOURS) known.delete("loses");
+  if (before.hadStarted && !after.hadStarted) known.delete("stops");
+  const defects = defectsOf(after).filter((defect) => !known.has(defect));
   return extraDelay(before, after) > MAX_EXTRA_DELAY ? [...defects, "resumes later"] : defects;
 }
 

@@ -17,16 +17,15 @@ import {
   type ReplaceKeys,
   trustedAuthorities,
 } from "./office.ts";
-import { hubUrls, isCluster } from "./plan.ts";
+import { hubUrls } from "./plan.ts";
 
 const inboxOf = (name: string): string => `_INBOX.${name}`;
 
 /**
  * A reader gets no message of the commands or results, which can hold a configuration or a log. It may
  * subscribe only to its inbox, because a confining hub accepts those subjects for replies and deliveries.
- * `mayPing`: it may ask a cluster's members and fronts for a sign of life.
  */
-function readerPermissions(name: string, mayPing: boolean): Permissions {
+function readerPermissions(name: string, hasFronts: boolean): Permissions {
   const own = `${READINGS_STREAM}.${name}`;
   const calls = [
     "INFO",
@@ -54,7 +53,7 @@ function readerPermissions(name: string, mayPing: boolean): Permissions {
     publish: [
       ...calls.map((call) => `$JS.API.${call}`),
       ...acks,
-      ...(mayPing ? [ACCOUNT_PING] : []),
+      ...(hasFronts ? [ACCOUNT_PING] : []),
     ],
     subscribe: [`${inboxOf(name)}.>`],
   };
@@ -88,7 +87,7 @@ export function issueReader(
     const path = folder.path(`readers/${name}.tar`);
     let key: ReaderReport["key"] = account.hasUser(name) ? "kept" : "created";
     if (key === "created") await checkNoKeyIsLost(path, account, READER_CREDS);
-    const permissions = readerPermissions(name, isCluster(record));
+    const permissions = readerPermissions(name, record.fronts !== undefined);
     let login = await account.ensureLimitedUser(name, permissions, readerPermissions(name, false));
     if (!account.admits(login)) {
       if (replaceKeys === null) {

@@ -5,8 +5,8 @@ import type { JsonObject, MonitorState } from "../../monitoring/index.ts";
 export function frontReport(state: MonitorState, accounts: readonly string[]): JsonObject {
   if (!state.front) return {};
   const { config } = state;
-  // An edited front.conf may give each port its own certificate.
-  const [expires = null] = [config, config.leaf, config.websocket, config.cluster]
+  // These ports have the fleet's certificate. The others may have a public one, which is renewed later than the office warns.
+  const [expires = null] = [config, config.cluster]
     .flatMap((port) => port?.tlsCertNotAfter ?? [])
     .toSorted((a, b) => a - b);
   const facts = accounts.length === 1 ? state.account(accounts[0] ?? "") : null;

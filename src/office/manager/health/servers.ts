@@ -8,7 +8,7 @@ const MAX_ANSWER_TIME = 3000;
 
 /** What a front adds to its answer. One of 1.0.0 adds nothing. */
 export interface FrontReport {
-  /** The earliest expiry of its ports' certificates. */
+  /** The earlier expiry of the certificates of its client port and its routes. */
   readonly tls_cert_not_after?: string;
   /** The names of the members to which it has a route for its devices' accounts. */
   readonly front_members?: readonly string[];
