@@ -2,10 +2,12 @@
  * Kills one of a fleet's two fronts, and measures how its devices move to the other. Each word is one round:
  *
  *     live      all devices send live readings
- *     return    all devices are returning with backlogs
- *     window    the same, with the duplicate window that docs/large-fleets.md advises
+ *     return    all devices are returning with 300 readings
+ *     long      the same with 1,500, which keeps the remaining front's logins slowed
  *
- *     node bench/front-loss.mjs [--devices 10000] [--real 40] [WORD…]     three rounds of each by default
+ *     node bench/front-loss.mjs [--devices 10000] [--real 40] [--window SECONDS] [WORD…]
+ *
+ * `--window` replaces the duplicate window of READINGS. The default is three rounds of `live` and `return`.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -18,18 +20,19 @@ import { frondSide, natsSide } from "./lib/servers.mjs";
 import { summarize } from "./lib/statistics.mjs";
 import { buildImitation, keptFolder } from "./rows/large-fleet.mjs";
 
-const KINDS = ["live", "return", "window"];
-const ROUND_TIMEOUT_MS = 1_800_000;
+const ROUND_TIMEOUT_MS = 3_600_000;
 const FIGURES = {
   linksBefore: "Imitations at the lost front",
   allMoved: "Seconds until all have moved",
   imitatedMedian: "  the median imitation",
   realMedian: "  the median real device",
   imitatedLast: "  the last imitation",
+  linkedLast: "  the last one from the lost front",
   realLast: "  the last real device",
   allStored: "Seconds until all readings are stored",
   longestPing: "Seconds that a PING waited at most",
   frontMegabytes: "Peak MB of the remaining front",
+  memberMegabytes: "Peak MB of the largest member",
   files: "Its open files at most",
   made: "Readings",
   lost: "  lost",
@@ -42,15 +45,21 @@ const { values, positionals } = parseArgs({
   options: {
     devices: { type: "string", default: "10000" },
     real: { type: "string", default: "40" },
+    window: { type: "string" },
   },
 });
 const [devices, real] = [Number(values.devices), Number(values.real)];
-const words = positionals.length > 0 ? positionals : [...KINDS, ...KINDS, ...KINDS];
-if (!words.every((word) => KINDS.includes(word)))
-  throw new Error(`a round is one of ${KINDS.join(", ")}`);
 if (!(real > 0 && devices > real)) throw new Error("--real must be above 0, and below --devices");
-/** A second for each 15 devices of a front, in whole minutes. */
-const advisedSeconds = 60 * Math.max(2, Math.ceil(devices / 2 / 15 / 60));
+const duplicateSeconds = values.window === undefined ? undefined : Number(values.window);
+/** @type {Record<string, object>} */
+const kinds = {
+  live: { backlog: 1, lossAt: 1, isLive: true },
+  return: { backlog: 300, lossAt: 1 / 3 },
+  long: { backlog: 1500, lossAt: 0.1 },
+};
+const words = positionals.length > 0 ? positionals : [1, 2, 3].flatMap(() => ["live", "return"]);
+if (!words.every((word) => Object.hasOwn(kinds, word)))
+  throw new Error(`a round is one of ${Object.keys(kinds).join(", ")}`);
 
 const imitation = buildImitation();
 if (imitation instanceof Error) throw imitation;
@@ -73,16 +82,19 @@ async function issueFleet() {
 async function runRound(kind) {
   const stores = mkdtempSync(join(dir, "stores-"));
   cpSync(join(dir, "issued"), stores, { recursive: true });
-  const { fronts, stop } = await startCluster(cluster, stores);
+  const { members, fronts, stop } = await startCluster(cluster, stores);
   try {
-    const job = { ...issued, dir, leafPort, fronts, imitation, isLive: kind === "live" };
-    const window = kind === "window" ? { duplicateSeconds: advisedSeconds } : {};
-    return await generate(
-      side.command,
-      "real-fleet/front-loss",
-      { ...job, ...window },
-      ROUND_TIMEOUT_MS,
-    );
+    const job = {
+      ...issued,
+      ...kinds[kind],
+      dir,
+      leafPort,
+      members,
+      fronts,
+      imitation,
+      duplicateSeconds,
+    };
+    return await generate(side.command, "real-fleet/front-loss", job, ROUND_TIMEOUT_MS);
   } finally {
     await stop();
     for (const folder of [stores, ...issued.realNames.map((name) => join(dir, name))])
@@ -91,9 +103,7 @@ async function runRound(kind) {
 }
 
 console.log(`Frond ${side.version}; nats-server ${natsSide().version}; ${machine()}`);
-console.log(
-  `${devices} devices, of which ${real} are real; the advised window is ${advisedSeconds} s`,
-);
+console.log(`${devices} devices, of which ${real} are real`);
 const issued = await issueFleet();
 /** @type {Map<string, Record<string, number>[]>} */
 const results = new Map();

@@ -12,20 +12,20 @@ import { FULL } from "./return.mjs";
 
 /**
  * @typedef {{ host: string, pid: number }} Machine
- * @typedef {{ dir: string, names: string[], realNames: string[], leafPort: number, fronts: [Machine, Machine],
- *   imitation: string, isLive: boolean, duplicateSeconds?: number }} Job
+ * @typedef {{ dir: string, names: string[], realNames: string[], leafPort: number, members: Machine[], fronts: [Machine, Machine],
+ *   imitation: string, backlog: number, lossAt: number, isLive?: boolean, duplicateSeconds?: number }} Job
+ *   `lossAt`: the share of the backlogs that is confirmed before the front is lost
  * @typedef {Awaited<ReturnType<typeof startFleet>>} Fleet
  */
 
 /** A live device sends a reading at this interval, for `LIVE_MS` before the loss and for an interval after the last move. */
 const [INTERVAL_MS, LIVE_MS] = [10_000, 20_000];
-/** During a return, the front is lost when this share of the readings is confirmed. */
-const CONFIRMED_SHARE = 1 / 3;
-const MAX_SECONDS = 600;
+const MAX_SECONDS = 1200;
 const SAMPLE_MS = 5000;
 
-/** Both kinds of devices store their backlogs, and begin to dial. @param {Job} job @param {number} backlog */
-async function startFleet(job, backlog) {
+/** Both kinds of devices store their backlogs, and begin to dial. @param {Job} job */
+async function startFleet(job) {
+  const { backlog } = job;
   const { roundTrip, spread } = FULL;
   const hosts = job.fronts.map(({ host }) => host);
   const share = { ...job, names: job.realNames, hosts, isAway: true };
@@ -84,7 +84,9 @@ async function loseFront({ fronts: [lost, kept] }, { real, imitated, areAllAt, r
   const sampler = setInterval(() => (files = Math.max(files, openFiles(kept.pid))), SAMPLE_MS);
   await until("all have moved", MAX_SECONDS, () => areAllAt(kept.host));
   clearInterval(sampler);
-  const linkedAt = (await imitated.histories()).map((one) => Number(one.linkedAt[kept.host]));
+  const histories = await imitated.histories();
+  const linkedAt = histories.map((one) => Number(one.linkedAt[kept.host]));
+  const hadLinks = linkedAt.filter((_, i) => Number(histories[i]?.linkedAt[lost.host]) > 0);
   const [ofImitated, ofReal] = [
     moves(linkedAt, lostAt),
     moves(await realLinkedAt(kept.host), lostAt),
@@ -92,6 +94,7 @@ async function loseFront({ fronts: [lost, kept] }, { real, imitated, areAllAt, r
   const figures = {
     linksBefore,
     allMoved: Math.max(ofImitated?.most ?? 0, ofReal?.most ?? 0),
+    linkedLast: moves(hadLinks, lostAt)?.most ?? 0,
     imitatedMedian: ofImitated?.median ?? 0,
     imitatedLast: ofImitated?.most ?? 0,
     realMedian: ofReal?.median ?? 0,
@@ -108,11 +111,11 @@ export async function run(job) {
     const { config } = await api.existingStream("READINGS");
     await api.updateStream({ ...config, duplicate_window: job.duplicateSeconds * 1e9 });
   }
-  const backlog = job.isLive ? 1 : FULL.backlog;
-  const fleet = await startFleet(job, backlog);
+  const { backlog } = job;
+  const fleet = await startFleet(job);
   const { real, imitated, waiting } = fleet;
   const all = backlog * (job.names.length + job.realNames.length);
-  const left = job.isLive ? 0 : all * (1 - CONFIRMED_SHARE);
+  const left = all * (1 - job.lossAt);
   await until("enough is confirmed", MAX_SECONDS, async () => (await waiting()) <= left);
   if (job.isLive) {
     await Promise.all([imitated.tell("keepReading"), step(real, "keepReading", INTERVAL_MS)]);
@@ -127,6 +130,7 @@ export async function run(job) {
   await until("all is confirmed", MAX_SECONDS, async () => (await waiting()) === 0);
   const allStored = (Date.now() - lostAt) / 1000;
   const frontMegabytes = memory(job.fronts[1].pid).peakBytes / 1e6;
+  const memberMegabytes = Math.max(...job.members.map(({ pid }) => memory(pid).peakBytes / 1e6));
   const pings = summarize((await imitated.histories()).map(({ longestPing }) => longestPing));
   const counters = await imitated.counts();
   await fleet.stop();
@@ -137,6 +141,7 @@ export async function run(job) {
     ...figures,
     allStored,
     frontMegabytes,
+    memberMegabytes,
     longestPing,
     made,
     lost: made - distinct,
