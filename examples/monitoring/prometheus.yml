@@ -12,5 +12,8 @@ scrape_configs:
     #   - { source_labels: [__name__], regex: "frond_(devices?|roster)(_.*)?", action: drop }
   # For a fleet, scrape `frond fleet serve` as well, or instead:
   # - job_name: frond-fleet
+  #   # A scrape reads the whole list. For 100,000 devices, set both times to 2m.
+  #   scrape_interval: 1m
+  #   scrape_timeout: 1m
   #   static_configs:
   #     - targets: ["127.0.0.1:8223"]
