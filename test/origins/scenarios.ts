@@ -17,7 +17,7 @@ const LINKS = {
 type Side = "origin" | "target";
 
 export type OriginName = (typeof ORIGINS)[number];
-export type Place = keyof typeof LINKS;
+type Place = keyof typeof LINKS;
 export type LinkName = (typeof LINKS)[Place][number];
 
 /** `line.ts` describes the faults of a link. */
