@@ -1,4 +1,4 @@
-/** Rows for JetStream: publish, consume, work queues, key-value, recovery and memory. */
+/** Rows for JetStream: publish, consume, work queues, mirrors, key-value, recovery and memory. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -64,7 +64,7 @@ function fill(context, server, messages) {
 
 /**
  * @param {string} title
- * @param {number} atLeast
+ * @param {number | undefined} atLeast
  * @param {{ work: string, messages: number, payloadBytes?: number, window?: number }} job
  * @returns {Row}
  */
@@ -135,6 +135,8 @@ export const jetStreamRows = [
   workRow("publish, 3.5 KB", 1.2, { work: "publish", messages: 100_000, payloadBytes: 3500 }),
   workRow("pull and ack, 120 B", 2, { work: "pull", messages: 250_000 }),
   workRow("work queue, 120 B", 1.5, { work: "workQueue", messages: 300_000 }),
+  workRow("mirror, 120 B", undefined, { work: "mirror", messages: 400_000 }),
+  workRow("source, 120 B", undefined, { work: "source", messages: 400_000 }),
   workRow("KV put, 120 B", 1.5, { work: "put", messages: 300_000 }),
   workRow("KV get, 120 B", 1.5, { work: "get", messages: 300_000 }),
   workRow("publish one at a time, 120 B", 1, { work: "publish", messages: 15_000, window: 1 }),

@@ -1,8 +1,9 @@
 /**
- * JetStream loads: publish, consume, work queue, key-value put and get. Each moves a fixed number
- * of messages, counts the answers or deliveries that arrive, and checks the stream's state.
+ * JetStream loads: publish, consume, work queue, mirror, source, key-value put and get. Each moves a fixed
+ * number of messages, counts the answers or deliveries that arrive, and checks the stream's state.
  */
 import { performance } from "node:perf_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
 import { cpuSeconds } from "../../lib/processes.mjs";
 import { frameOf, Traffic } from "../traffic.mjs";
 import { JetStreamClient } from "./client.mjs";
@@ -21,6 +22,7 @@ const KEYS = 10_000;
 const [DEVICES, SENSORS] = [100, 20];
 const BATCH = 1000;
 const OPEN_PULLS = 4;
+const POLL_MS = 10;
 /** The payloads that a publisher sends before it repeats them. */
 const CYCLE_BYTES = 2 * 1024 * 1024;
 const CLOSING_BRACE = 125;
@@ -70,6 +72,8 @@ const WORK = {
       await expectMessages(run, 0);
     };
   },
+  mirror: (run) => copy(run, (origin) => ({ mirror: origin })),
+  source: (run) => copy(run, (origin) => ({ sources: [origin] })),
   async put(run) {
     await createBucket(run);
     const put = putter(run, run.count, run.job.window);
@@ -126,6 +130,25 @@ export async function run(given) {
 function createStream({ client, name, job }, config) {
   const subjects = [`${name}.>`];
   return client.api(`STREAM.CREATE.${name}`, { name, subjects, storage: job.storage, ...config });
+}
+
+/**
+ * Fills another stream. The returned function creates this one, and waits until it has every message.
+ * @param {Run} run
+ * @param {(origin: { name: string }) => object} configOf
+ * @returns {Promise<() => Promise<void>>}
+ */
+async function copy(run, configOf) {
+  const { client, name, count } = run;
+  const origin = { ...run, name: `${name}_ORIGIN` };
+  await createStream(origin, {});
+  await publisher(origin, DEFAULTS.window)();
+  return async () => {
+    await createStream(run, { subjects: [], ...configOf({ name: origin.name }) });
+    while ((await client.api(`STREAM.INFO.${name}`))["state"].last_seq < count)
+      await sleep(POLL_MS);
+    await expectMessages(run, count);
+  };
 }
 
 /** @param {Run} run */
