@@ -87,6 +87,8 @@ export class Follower {
   #echo: { readonly reply: Closable; readonly request: ConsumerRequest } | null = null;
   /** The deliver subject of the last request. */
   #deliverSubject: Latin1 = "";
+  /** The API level of the last request. */
+  #level = 0;
   #failures = 0;
   #subscribesEarly = false;
   /**
@@ -186,8 +188,8 @@ export class Follower {
     }
     this.#enter("requesting");
     if (this.origin.kind === "mirror") this.position.seq = store.lastSeq;
-    const level = API_LEVELS[this.origin.kind][attempt] ?? 0;
-    const request = consumerRequest(this.#target, this.origin, this.position, level);
+    this.#level = API_LEVELS[this.origin.kind][attempt] ?? 0;
+    const request = consumerRequest(this.#target, this.origin, this.position, this.#level);
     this.#reply = bus.subscribe(request.reply, (message) => this.#respond(message, attempt));
     this.#deliverSubject = request.deliverSubject;
     if (this.#subscribesEarly) this.#session = this.#open(request.deliverSubject);
@@ -216,7 +218,7 @@ export class Follower {
     effort.steps += FOLLOWER_EFFORT;
     this.state = "requesting";
     if (this.#echo === null) {
-      const request = echoRequest(this.#target, this.origin, this.position);
+      const request = echoRequest(this.#target, this.origin, this.position, this.#level);
       const reply = this.#target.bus.subscribe(request.reply, () => this.#echoed());
       this.#echo = { reply, request };
     }

@@ -117,8 +117,7 @@ export function consumerRequest(
     idle_heartbeat: SECOND,
     inactive_threshold: 10 * SECOND,
     num_replicas: 0,
-    direct: true,
-    sourcing: omitEmpty(level > 0),
+    ...routingOf(level),
     metadata: {
       [`${scope}.acc`]: target.bus.accountName,
       [`${scope}.domain`]: omitEmpty(target.domain),
@@ -137,18 +136,21 @@ export function consumerRequest(
 
 /**
  * A request that every origin refuses, so it changes nothing there. It has the subjects of the real
- * one, and needs no further permission. In a cluster, `direct` makes the stream's leader answer it.
- * Otherwise the meta leader would, which may be out of reach while the stream works. The meta leader
- * still answers a work queue's real request, so there an echo can overtake the response.
+ * one, and needs no further permission. In a cluster, `direct` and `sourcing` decide whether the stream's
+ * leader or the meta leader answers. The echo has those of the last request, which had this `level`.
+ * Another server could answer sooner, or be out of reach while the stream works.
  */
 export function echoRequest(
   target: SourcingTarget,
   origin: Origin,
   position: Position,
+  level: number,
 ): ConsumerRequest {
-  const body = origin.config.consumer ? "{}" : writeJson({ config: { direct: true } });
+  const body = origin.config.consumer ? "{}" : writeJson({ config: routingOf(level) });
   return { ...consumerRequest(target, origin, position, UNKNOWN_LEVEL), body };
 }
+
+const routingOf = (level: number) => ({ direct: true, sourcing: omitEmpty(level > 0) });
 
 function startOf({ config }: Origin, { seq, since }: Position) {
   const first = seq > 0 ? seq + 1 : (config.opt_start_seq ?? 0);

@@ -5,8 +5,7 @@ import { accountHash, utf8Bytes } from "../../../src/core/index.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
 import { Harness, type Headers, type Loose, type Received } from "../harness.ts";
 
-/** In a cluster, the stream's leader answers a direct request, also if the meta leader is out of reach. */
-const ECHO = '{"config":{"direct":true}}';
+const isEcho = ({ body }: Received): boolean => !body.includes("stream_name");
 
 class Origin {
   readonly h = new Harness({ domain: "near" });
@@ -32,11 +31,13 @@ class Origin {
 
   /** The requests for a consumer, without those for an echo. */
   get creations(): Received[] {
-    return this.requests.filter(({ body }) => body !== ECHO);
+    return this.requests.filter((request) => !isEcho(request));
   }
 
+  /** In a cluster, `direct` and `sourcing` choose the server that answers, which must be the same for both. */
   echo(): void {
-    equal(this.last.body, ECHO);
+    const { direct, sourcing } = JSON.parse(this.creations.at(-1)?.body ?? "").config;
+    equal(this.last.body, JSON.stringify({ config: { direct, sourcing } }));
     this.respond(refusal(10_185));
   }
 
