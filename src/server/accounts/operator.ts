@@ -249,9 +249,11 @@ export class OperatorMode {
     this.#followOperators();
     this.accounts.rereadRevocations();
     if (this.#store !== null) this.#host.slices.add(this.#reloadStore(this.#store));
-    this.#followOptions();
+    const isSame = this.#followOptions();
     if (this.#resolver instanceof MemoryResolver) this.#followPreload(this.#resolver);
-    if (this.#resolver instanceof UrlResolver) reloadUrlResolver(this.#resolver, this.#host);
+    // Another resolver's TLS settings would not fit the one that stays.
+    if (isSame && this.#resolver instanceof UrlResolver)
+      reloadUrlResolver(this.#resolver, this.#host);
     if (this.#store === null) this.#dropUntrusted();
   }
 
@@ -374,9 +376,10 @@ export class OperatorMode {
     return loaded.claims.issuedAt * 1000 <= this.#host.crypto.now() ? loaded.jwt : null;
   }
 
-  #followOptions(): void {
+  /** Returns whether the options still name the resolver in use. */
+  #followOptions(): boolean {
     const [store, before, { resolver }] = [this.#store, this.settings.resolver, this.#host.options];
-    if (resolver === null) return;
+    if (resolver === null) return false;
     const [was, is] = [before, resolver].map((one) => JSON.stringify({ ...one, limit: 0 }));
     if (was !== is) {
       const text = "The resolver stays as it is: changes other than its limit need a restart";
@@ -385,6 +388,7 @@ export class OperatorMode {
       this.#log("notice", `Reloaded: resolver limit = ${resolver.limit}`);
       this.#host.slices.add(store.setLimit(resolver.limit));
     }
+    return was === is;
   }
 
   #limitReached(account: string): void {

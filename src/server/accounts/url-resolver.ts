@@ -16,7 +16,6 @@ export function reloadUrlResolver(resolver: UrlResolver, host: Host): void {
   } catch (error) {
     host.log("warn", null, `The resolver keeps its former resolver_tls: ${messageOf(error)}`);
   }
-  const { resolver: configured, resolverPreload } = host.options;
-  if (configured?.type === "url" && Object.keys(resolverPreload ?? {}).length > 0)
+  if (Object.keys(host.options.resolverPreload ?? {}).length > 0)
     host.log("warn", null, "A URL resolver ignores resolver_preload, and cannot start with it");
 }

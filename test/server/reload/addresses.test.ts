@@ -78,3 +78,23 @@ test("after a reload, the resolver presents the certificate of the new resolver_
   await server.inner.reload({ ...server.inner.options, resolverTls }, null);
   match(log.join("\n"), /warn .*keeps its former resolver_tls: .*missing\.pem/);
 });
+
+for (const resolver of ["URL(https://127.0.0.1:1/)", "MEMORY"])
+  test(`the resolver that stays keeps its resolver_tls after a reload to ${resolver}`, async (t) => {
+    const [operator, own, other] = [new Operator(), makeCertificates(), makeCertificates()];
+    const account = operator.account();
+    const [cert, key] = [own.serverCert, own.serverKey].map((one) => readFileSync(one));
+    const https = createServer({ cert, key }, ({ url = "" }, response) =>
+      response.end(operator.preload.get(url.slice(1))),
+    );
+    await once(https.listen(0, "127.0.0.1"), "listening");
+    t.after(() => https.close().closeAllConnections());
+    const { server, log } = await operator.start(t, {
+      resolver: `URL(https://127.0.0.1:${(https.address() as AddressInfo).port}/)`,
+      resolverPreload: null,
+      resolverTls: { caFile: own.ca },
+    });
+    await server.update({ resolver, resolverTls: { caFile: other.ca } });
+    match(log.join("\n"), /warn .*The resolver stays as it is/);
+    await user(t, server, account);
+  });
