@@ -27,11 +27,13 @@ function cluster(
   t: TestContext,
   pageTime: number,
   isDead: (name: string) => boolean = () => false,
+  roundTrip = 0,
 ) {
   const seen = { pages: 0, infos: 0, now: 0 };
   t.mock.method(performance, "now", () => seen.now);
   let open = 0;
   const api = {
+    nc: { rtt: () => Promise.resolve(roundTrip) },
     call(subject: string) {
       const name = subject.split(".").at(-1) as string;
       seen.infos++;
@@ -48,7 +50,7 @@ function cluster(
       await Promise.resolve();
       open--;
       const missing = names.filter((name) => time > 4000 || isDead(name));
-      seen.now = Math.max(seen.now, began + (missing.length > 0 ? 4000 : time));
+      seen.now = Math.max(seen.now, began + roundTrip + (missing.length > 0 ? 4000 : time));
       const consumers = names.filter((name) => !missing.includes(name)).map(infoOf);
       return { total: NAMES.length, consumers, missing };
     },
@@ -60,6 +62,18 @@ test("a busy cluster gets no more pages at once than it can finish", async (t) =
   const [{ api }, gaps] = [cluster(t, 500), [] as string[]];
   equal((await readConsumers(api, STREAM, gaps)).size, NAMES.length);
   deepEqual(gaps, []);
+});
+
+test("a long round trip does not count as a busy cluster", async (t) => {
+  const { api, seen } = cluster(t, 20, undefined, 2000);
+  await readConsumers(api, STREAM, []);
+  equal(seen.now, 3 * 2000 + seen.pages * 20);
+});
+
+test("a single server gets the most pages at once", async (t) => {
+  const { api, seen } = cluster(t, 50, undefined, 2000);
+  await readConsumers(api, { ...STREAM, cluster: {} }, []);
+  equal(seen.now, 2 * 2000 + seen.pages * 50);
 });
 
 test("a dead member delays the list by few waits", async (t) => {
@@ -79,6 +93,14 @@ test("a group is read without the other consumers", async (t) => {
   const { api, seen } = cluster(t, 20);
   equal((await readSomeConsumers(api, STREAM, NAMES.slice(0, 300))).size, 300);
   deepEqual([seen.infos, seen.pages], [300, 0]);
+});
+
+test("no call waits for a member that the stream shows as dead", async (t) => {
+  const { api, seen } = cluster(t, 20, (name) => name.endsWith("3"));
+  const replicas = [{ name: "b", active: 60e9 }];
+  const stream = { ...STREAM, cluster: { name: "C", leader: "a", replicas } };
+  const found = await readSomeConsumers(api, stream, NAMES.slice(0, 300));
+  deepEqual([found.get("pump-2")?.name, found.get("pump-3"), seen.infos], ["pump-2", null, 0]);
 });
 
 test("after a call without an answer, the pages decide", async (t) => {

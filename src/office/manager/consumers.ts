@@ -20,7 +20,7 @@ const MAX_CACHED_SUBJECTS = 50_000;
 const [MIN_PAGES, FIRST_PAGES, MAX_PAGES] = [2, 4, 48];
 /** A cluster waits 4 s for the consumers of a dead member before it sends a page without them. */
 const PAGE_TIMEOUT = 10_000;
-/** That limit also hits a busy cluster, so a round of pages is sized to take this long. */
+/** That limit also hits a busy cluster, so a round of pages is sized to take this long, plus the round trip. */
 const ROUND_TIME = 1500;
 const PARALLEL_INFOS = 1024;
 
@@ -67,6 +67,8 @@ const isDevice = ({ config }: ConsumerInfo): boolean =>
 const isBlank = ({ cluster, delivered, num_pending }: ConsumerInfo): boolean =>
   cluster === undefined && delivered.stream_seq + num_pending === 0;
 
+const hasMemberDown = (stream: StreamInfo): boolean => membersOf([stream]).problems.length > 0;
+
 /**
  * Reads all consumers, or at least those with these `names`. A consumer is null if the hub cannot
  * report on it. `offline` gets the reasons of those that it cannot open.
@@ -80,7 +82,8 @@ export async function readConsumers(
 ): Promise<Map<string, ConsumerInfo | null>> {
   const count = stream.state.consumer_count;
   // A call costs about twice as much as an entry of a page.
-  const isByName = names !== undefined && count > PAGE_SIZE && 2 * names.length < count;
+  const isByName =
+    names !== undefined && count > PAGE_SIZE && 2 * names.length < count && !hasMemberDown(stream);
   const found = isByName ? await readByName(api, stream, names).catch(() => null) : null;
   return found ?? readPages(api, stream, gaps, offline);
 }
@@ -117,8 +120,15 @@ async function readPages(
     stream.state.consumer_count,
     "the hub has no leader for their consumers, as when a member is down",
   ];
-  // While a member is down, every round takes 4 s, so the rounds are as few as possible.
-  let isMemberDown = membersOf([stream]).problems.length > 0;
+  // A single server has no time limit. While a member is down, every round takes 4 s, however small.
+  let isPaced = Boolean(stream.cluster?.name) && !hasMemberDown(stream);
+  // The PING goes ahead of the first pages, so its answer is there before theirs.
+  let roundTrip = 0;
+  if (isPaced && total > FIRST_PAGES * PAGE_SIZE)
+    api.nc.rtt().then(
+      (time) => (roundTrip = time),
+      () => {},
+    );
   const readPage = async (offset: number): Promise<void> => {
     const page = await api.callWithRetries<Page>(
       `CONSUMER.LIST.${COMMANDS_STREAM}`,
@@ -126,7 +136,7 @@ async function readPages(
       PAGE_TIMEOUT,
     );
     total = Math.max(total, page.total);
-    isMemberDown ||= Boolean(page.missing?.length);
+    isPaced &&= !page.missing?.length;
     for (const info of page.consumers ?? []) {
       if (!info.name) continue;
       found.set(info.name, isLeaderless(info) ? null : info);
@@ -138,10 +148,7 @@ async function readPages(
       if (found.has(name)) offline.set(name, reason);
   };
   // The stream's count can be too low, because in a cluster it may be that of one member.
-  for (
-    let [next, width] = [0, isMemberDown ? MAX_PAGES : FIRST_PAGES];
-    next === 0 || next < total;
-  ) {
+  for (let [next, width] = [0, isPaced ? FIRST_PAGES : MAX_PAGES]; next === 0 || next < total;) {
     const [offsets, began] = [[] as number[], performance.now()];
     for (; (next === 0 || next < total) && offsets.length < width; next += PAGE_SIZE)
       offsets.push(next);
@@ -149,8 +156,9 @@ async function readPages(
       cause = messageOf(error);
       [total, next] = [Infinity, Infinity];
     });
-    const fitting = Math.floor((width * ROUND_TIME) / (performance.now() - began));
-    width = isMemberDown ? MAX_PAGES : Math.min(Math.max(fitting, MIN_PAGES), MAX_PAGES);
+    const work = Math.max(1, performance.now() - began - roundTrip);
+    const fitting = Math.floor((width * ROUND_TIME) / work);
+    width = isPaced ? Math.min(Math.max(fitting, MIN_PAGES), MAX_PAGES) : MAX_PAGES;
   }
   if (found.size < total)
     for (const name of await api.consumerNames()) found.set(name, found.get(name) ?? null);
