@@ -4,7 +4,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { frondSettings, loadConfigText } from "../../src/config/index.ts";
 import { FleetFolder } from "../../src/office/setup/folder.ts";
-import { writeDevicePorts, writeHubConf } from "../../src/office/setup/hub-settings.ts";
+import {
+  writeDevicePorts,
+  writeFrontConf,
+  writeHubConf,
+} from "../../src/office/setup/hub-settings.ts";
 import { planOf } from "../../src/office/setup/plan.ts";
 import { FROND_SETTINGS, hubConf } from "../../src/office/setup/templates.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
@@ -123,4 +127,20 @@ for (const block of ["{ domain: hub }", "{ domain: hub, max_file: 1G }"])
     writeHubConf(folder, true, (text) => void warnings.push(text));
     match(folder.read("hub.conf"), /jetstream \{[^}]*sync_interval: 5s/);
     ok(warnings.join().includes("Restart each member"));
+  });
+
+for (const edit of ["", "max_payload: 2MB\n"])
+  test(`${edit ? "an edited" : "a"} front.conf of 1.0.0 is offered the domain only with --update`, () => {
+    const folder = FleetFolder.open(join(copyOf("1.0.0", "office-fronts"), "acme"));
+    const before = folder.read("front.conf") + edit;
+    folder.write("front.conf", before);
+    writeFrontConf(folder, false, fail);
+    equal(folder.read("front.conf"), before);
+
+    const warnings: string[] = [];
+    writeFrontConf(folder, true, (text) => warnings.push(text));
+    writeFrontConf(folder, false, fail);
+    match(folder.read(edit ? "front.conf.new" : "front.conf"), /^jetstream \{ domain: hub,/m);
+    equal(warnings.length, edit ? 1 : 0);
+    if (edit) equal(folder.read("front.conf"), before);
   });

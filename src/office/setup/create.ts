@@ -9,7 +9,7 @@ import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts
 import { type ListDevices, otherAccountRisks, strandedDevices } from "./fronts.ts";
 import { archiveOf, checkArchives, hubArchives, packHubs } from "./hub-archives.ts";
 import type { Examine } from "./hub-checks.ts";
-import { writeDevicePorts, writeHubConf } from "./hub-settings.ts";
+import { writeDevicePorts, writeFrontConf, writeHubConf } from "./hub-settings.ts";
 import {
   authorityFile,
   CONFIG_KEY,
@@ -27,7 +27,7 @@ import {
   type Plan,
   planOf,
 } from "./plan.ts";
-import { deviceConf, frontConf } from "./templates.ts";
+import { deviceConf } from "./templates.ts";
 
 const GITIGNORE = ".gitignore";
 const SECRETS = ["*key.pem", "*.key", "*.creds", "*.tar", "*.part"];
@@ -76,7 +76,7 @@ export function createFleet(
     const forDevices = deviceConfOf(folder, ensureConfigKey(keyFile).publicKey);
     const needsPush = config !== undefined && !folder.isGenerated("device.conf", forDevices);
     writeHubConf(folder, flags.update === true, office.warn);
-    if (folder.record.fronts) folder.offer("front.conf", frontConf(folder.record), office.warn);
+    if (folder.record.fronts) writeFrontConf(folder, flags.update === true, office.warn);
     const archives = hubArchives(folder, account, files);
     const { refusals, warnings } = checkArchives(folder, archives, forDevices, office.examine);
     for (const warning of warnings) office.warn(warning);

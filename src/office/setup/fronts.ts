@@ -99,7 +99,7 @@ export function machineDoubts(plan: Plan, { isFront }: Hub, options: Options): s
   );
 }
 
-function frontDoubts({ serverMetadata, cluster, jetstream }: Options): (string | false)[] {
+function frontDoubts({ serverMetadata, cluster }: Options): (string | false)[] {
   const keys = Object.keys(serverMetadata).map((key) => key.toLowerCase());
   const lacks = (key: string, risk: string): string | false =>
     !keys.includes(key) && `without "${key}" in server_metadata, ${risk}`;
@@ -109,8 +109,6 @@ function frontDoubts({ serverMetadata, cluster, jetstream }: Options): (string |
     lacks("frond.save_revocations", '"frond fleet revoke" cannot finish'),
     cluster?.noAdvertise === false &&
       "the office's clients may move to a front. Add no_advertise: true to the cluster block",
-    jetstream.domain === "" &&
-      "a leaf node's mirrors and programs cannot reach the members' streams. Add jetstream { domain: hub, enabled: false }",
   ];
 }
 

@@ -1,6 +1,7 @@
 /**
- * Writes `hub.conf` and `device-ports.conf`. A fleet of an earlier release gets the later settings only on request,
- * because they change how its servers behave, and `create` is also repeated for each renewal and revocation.
+ * Writes `hub.conf`, `front.conf` and `device-ports.conf`. A fleet of an earlier release gets the later settings only
+ * on request, because they change how its servers behave, and `create` is also repeated for each renewal and
+ * revocation.
  */
 import { parseFile } from "../../config/language/parser.ts";
 import { messageOf } from "../../core/index.ts";
@@ -12,6 +13,7 @@ import {
   devicePortsConf,
   frondBlock,
   FROND_SETTINGS,
+  frontConf,
   hubConf,
   JETSTREAM,
   JETSTREAM_OF_OLD_CLUSTER,
@@ -46,7 +48,14 @@ export function writeDevicePorts(folder: FleetFolder, update: boolean, warn: War
   folder.offer(name, update ? newest : usual, warn);
 }
 
-/** Chooses the text of 0.10.0, unless the file is new or already has the key that the newest text adds. */
+/** The same for the domain. A running front refuses a reload that brings one, and would miss its renewal. */
+export function writeFrontConf(folder: FleetFolder, update: boolean, warn: Warn): void {
+  const [name, newest] = ["front.conf", frontConf(folder.record)];
+  const usual = textInUse(folder, name, "domain", [frontConf(folder.record, false), newest]);
+  folder.offer(name, update ? newest : usual, warn);
+}
+
+/** Chooses the older text, unless the file is new or already has the key that the newest text adds. */
 function textInUse(
   folder: FleetFolder,
   name: string,

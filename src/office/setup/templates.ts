@@ -80,13 +80,15 @@ const FRONT_ROUTES = `  # The route to a frozen or unreachable member closes aft
   no_advertise: true
 `;
 
-export const frontConf = (plan: Plan): string =>
+const FRONT_DOMAIN = `# A front has no streams. With the members' domain, a leaf node can reach theirs.
+jetstream { domain: hub, enabled: false }
+`;
+
+export const frontConf = (plan: Plan, hasDomain = true): string =>
   `# A front. After an edit, repeat "frond fleet create", and install the new archives.
 include "accounts.conf"
 store_dir: "data"
-# A front has no streams. With the members' domain, a leaf node can reach theirs.
-jetstream { domain: hub, enabled: false }
-
+${hasDomain ? FRONT_DOMAIN : ""}
 # The office connects to the members.
 host: $INTERFACE
 port: ${plan.ports.port}

@@ -161,7 +161,6 @@ test("a fault in front.conf is reported under that name", async () => {
   await rejects(office.change(""), /front\.conf:\d+:\d+: .*route port .* is open/);
   for (const [line, warning] of [
     ["no_advertise: true", /front\.conf: .*no_advertise/],
-    [/^jetstream .*/m, /front\.conf: .*domain: hub/],
     ['"frond.front": "true"', /front\.conf: .*frond\.front/],
     [/"frond.confine".*/, /front\.conf: .*frond\.confine/],
     ['"frond.save_revocations": "true"', /front\.conf: .*frond\.save_revocations/],

@@ -119,7 +119,7 @@ function addCreate(fleet: Command): void {
     )
     .option(
       "--update",
-      "Add this release's settings to an older fleet's hub.conf and device-ports.conf, and keep your edits",
+      "Add this release's settings to an older fleet's hub.conf, front.conf and device-ports.conf, and keep your edits",
     )
     .option(
       "-f, --force",
