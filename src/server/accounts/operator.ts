@@ -249,11 +249,8 @@ export class OperatorMode {
     this.#followOperators();
     this.accounts.rereadRevocations();
     if (this.#store !== null) this.#host.slices.add(this.#reloadStore(this.#store));
-    const isSame = this.#followOptions();
+    this.#followOptions();
     if (this.#resolver instanceof MemoryResolver) this.#followPreload(this.#resolver);
-    // Another resolver's TLS settings would not fit the one that stays.
-    if (isSame && this.#resolver instanceof UrlResolver)
-      reloadUrlResolver(this.#resolver, this.#host);
     if (this.#store === null) this.#dropUntrusted();
   }
 
@@ -376,19 +373,18 @@ export class OperatorMode {
     return loaded.claims.issuedAt * 1000 <= this.#host.crypto.now() ? loaded.jwt : null;
   }
 
-  /** Returns whether the options still name the resolver in use. */
-  #followOptions(): boolean {
+  #followOptions(): void {
     const [store, before, { resolver }] = [this.#store, this.settings.resolver, this.#host.options];
-    if (resolver === null) return false;
+    if (resolver === null) return;
     const [was, is] = [before, resolver].map((one) => JSON.stringify({ ...one, limit: 0 }));
     if (was !== is) {
       const text = "The resolver stays as it is: changes other than its limit need a restart";
       this.#host.log("warn", null, text);
-    } else if (store !== null && "limit" in resolver && resolver.limit !== store.options.limit) {
+    } else if (this.#resolver instanceof UrlResolver) reloadUrlResolver(this.#resolver, this.#host);
+    else if (store !== null && "limit" in resolver && resolver.limit !== store.options.limit) {
       this.#log("notice", `Reloaded: resolver limit = ${resolver.limit}`);
       this.#host.slices.add(store.setLimit(resolver.limit));
     }
-    return was === is;
   }
 
   #limitReached(account: string): void {
