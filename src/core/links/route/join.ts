@@ -158,6 +158,8 @@ function takePoolSlot(
   while (member.pool.length < (pool?.size ?? 1)) member.pool.push(null);
   let place = pool?.index ?? 0;
   if (pool !== null && route.spec !== null) {
+    // The member may have filled the pool first. Its routes then stand for the configured one.
+    for (const one of member.pool) if (one !== null) inherit(one, route);
     place = member.pool.indexOf(null);
     if (place < 0) {
       const text = `Route pool size reached, closing extra connection to "${member.id}"`;
