@@ -159,7 +159,8 @@ function takePoolSlot(
   let place = pool?.index ?? 0;
   if (pool !== null && route.spec !== null) {
     // The member may have filled the pool first. Its routes then stand for the configured one.
-    for (const one of member.pool) if (one !== null) inherit(one, route);
+    // A route that this server has dialled keeps its address, which is known to reach this member.
+    for (const one of member.pool) if (one?.route?.redial === null) inherit(one, route);
     place = member.pool.indexOf(null);
     if (place < 0) {
       const text = `Route pool size reached, closing extra connection to "${member.id}"`;
