@@ -79,9 +79,10 @@ const isPublished = (row, figures = FIGURES) =>
   figures.some(({ line }) => labelsOf(row).includes(line));
 
 /** Round trips and starts would wait for the other side, so only rows with a CPU time share. @param {Row} row */
-function sharesCore({ sharesCore: always, metrics, idles, mostlyWaits, ownsCore }) {
+function sharesCore({ sharesCore: always, metrics, idles, mostlyWaits, ownsCore, usesAllCores }) {
   if (always === true || options.against === undefined) return always === true;
-  return !idles && !mostlyWaits && !ownsCore && Object.values(metrics).some(isCpuTime);
+  if (idles || mostlyWaits || ownsCore || usesAllCores) return false;
+  return Object.values(metrics).some(isCpuTime);
 }
 
 function checkFigures() {

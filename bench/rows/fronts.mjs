@@ -33,9 +33,7 @@ const fleets = new Map();
 async function measure({ side, load, quick }, imitation, size, hasFronts) {
   const devices = quick ? QUICK : size;
   const key = `${side.name} ${size} ${hasFronts}`;
-  // Five servers and the devices need all cores.
-  const unpinned = { ...side, cores: undefined };
-  const fleet = fleets.get(key) ?? (await issueFleet(unpinned, devices, hasFronts));
+  const fleet = fleets.get(key) ?? (await issueFleet(side, devices, hasFronts));
   fleets.set(key, fleet);
   const { cluster, names } = fleet;
   const { dir, port, leafPort } = cluster;
@@ -51,8 +49,8 @@ async function measure({ side, load, quick }, imitation, size, hasFronts) {
   }
 }
 
-/** @type {(...args: Parameters<typeof imitatedRow>) => import("./row.mjs").Row} */
-const clusterRow = (...args) => ({ ...imitatedRow(...args), ownsCore: false });
+/** Five servers and the devices need all cores. @type {(...args: Parameters<typeof imitatedRow>) => import("./row.mjs").Row} */
+const clusterRow = (...args) => ({ ...imitatedRow(...args), ownsCore: false, usesAllCores: true });
 
 export const frontRows = [
   clusterRow(
