@@ -1,7 +1,8 @@
 /** The proxy between two real sockets: slow, late, stalled, cut. */
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer } from "node:net";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import test, { type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FaultProxy, type FaultProxyOptions } from "../../src/testing/servers/fault-proxy.ts";
@@ -83,4 +84,20 @@ test("a stalled line loses nothing, a cut one is reset", async (t) => {
   const cut = assert.rejects(echo(1000));
   proxy.cut();
   await cut;
+});
+
+test("a cut closes a connection that is just shutting down", async (t) => {
+  const accepted: Socket[] = [];
+  const note = (message: unknown) => void accepted.push((message as { socket: Socket }).socket);
+  subscribe("net.server.socket", note);
+  t.after(() => unsubscribe("net.server.socket", note));
+  const { proxy, echo } = await echoThrough(t);
+  await echo(1);
+  const near = accepted.find(({ localPort }) => localPort === proxy.port);
+  assert.ok(near);
+
+  near.end();
+  proxy.cut();
+  await once(near, "close");
+  assert.equal(proxy.open, 0);
 });

@@ -110,6 +110,12 @@ interface Pair {
   readonly down: Lane;
 }
 
+/** Node cannot reset a socket that is shutting down. It leaks the handle, and never exits. */
+function reset(socket: Socket): void {
+  if (socket.writableEnded) socket.destroy();
+  else socket.resetAndDestroy();
+}
+
 export class FaultProxy {
   /** The total number of accepted connections. */
   connections = 0;
@@ -178,8 +184,8 @@ export class FaultProxy {
   /** Resets all connections; new ones are accepted, unless `refuse` says otherwise. */
   cut(): void {
     for (const { near, far } of this.#pairs) {
-      near.resetAndDestroy();
-      far.resetAndDestroy();
+      reset(near);
+      reset(far);
     }
   }
 
