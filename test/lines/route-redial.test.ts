@@ -38,6 +38,23 @@ test("a configured route is redialled after its member had filled the pool first
   await assertDelivers(site);
 });
 
+test("a configured route is redialled after a dial by gossip had filled the pool first", async (t) => {
+  const site = await FrontSite.start(t);
+  await site.reload("x", frontConfig("x", undefined, ["b", "c"]));
+  await restart(site, "a");
+  await site.reload("x", frontConfig("x"));
+  await run(10 * SECOND);
+  await assertDelivers(site);
+
+  // The outage outlasts the retries of an address from gossip, and nobody announces a again.
+  site.refuses = (from, to) => [from, to].includes("x") && [from, to].includes("a");
+  site.line("x", "a").reset();
+  await run(10 * SECOND);
+  site.refuses = () => false;
+  await run(10 * SECOND);
+  await assertDelivers(site);
+});
+
 test("a pool that was dialled by gossip outlasts a configured route to its member", async (t) => {
   const site = await FrontSite.start(t);
   const withoutA = frontConfig("x", undefined, ["b", "c"]);

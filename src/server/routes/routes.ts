@@ -337,13 +337,18 @@ export class Routes {
     }
     if (dial === undefined) {
       if (route.redial === null || !link.isRegistered) return;
-      const { isExplicit } = route.redial;
-      const delay = (isExplicit ? REDIAL_DELAY : 0) + this.#host.platform.random() * REDIAL_JITTER;
-      for (const account of this.#accountsToRedial(route.redial, route.info)) {
-        this.#dialAgain({ ...route.redial, account }, delay);
-      }
+      this.#redial(route.redial, route.info);
+      if (route.configuredRedial !== null) this.#redial(route.configuredRedial, route.info);
     } else if (route.redial === null) dial.end();
     else dial.refused(link.shutdown.reason ?? "");
+  }
+
+  #redial(spec: RouteSpec, info: MemberInfo | null): void {
+    const jitter = this.#host.platform.random() * REDIAL_JITTER;
+    const delay = (spec.isExplicit ? REDIAL_DELAY : 0) + jitter;
+    for (const account of this.#accountsToRedial(spec, info)) {
+      this.#dialAgain({ ...spec, account }, delay);
+    }
   }
 
   /**

@@ -5,6 +5,7 @@
  */
 import { latin1Bytes } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";
+import type { RouteSpec } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
 import type { Member } from "../../model/link/members.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -158,9 +159,7 @@ function takePoolSlot(
   while (member.pool.length < (pool?.size ?? 1)) member.pool.push(null);
   let place = pool?.index ?? 0;
   if (pool !== null && route.spec !== null) {
-    // The member may have filled the pool first. Its routes then stand for the configured one.
-    // A route that this server has dialled keeps its address, which is known to reach this member.
-    for (const one of member.pool) if (one?.route?.redial === null) inherit(one, route);
+    for (const one of member.pool) if (one !== null) standFor(one, route.spec);
     place = member.pool.indexOf(null);
     if (place < 0) {
       const text = `Route pool size reached, closing extra connection to "${member.id}"`;
@@ -177,6 +176,13 @@ function takePoolSlot(
   route.poolIndex = place;
   shareRedial(member);
   return true;
+}
+
+/** Other dials may have filled the pool first. Their routes then redial this one's address too. */
+function standFor({ route }: Link, spec: RouteSpec): void {
+  if (route === null) return;
+  route.redial ??= spec;
+  if (spec.isExplicit && !route.redial.isExplicit) route.configuredRedial = spec;
 }
 
 /** Passes the reconnect settings of a duplicate route to the route that stays. */

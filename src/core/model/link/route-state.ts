@@ -26,6 +26,11 @@ export class RouteState extends PeerState {
    * What to dial when this route closes. May be inherited from another route to the same member.
    */
   redial: RouteSpec | null;
+  /**
+   * A configured route to the same member, if `redial` is from gossip. Both are dialled: gossip's
+   * address has few retries, and the configured one may be down or lead to another member by then.
+   */
+  configuredRedial: RouteSpec | null = null;
   /** The peer's last INFO about itself. */
   info: MemberInfo | null = null;
   poolIndex = 0;
