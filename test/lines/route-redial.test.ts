@@ -22,19 +22,32 @@ async function assertDelivers(site: FrontSite): Promise<void> {
   equal(seen.count, 1);
 }
 
-test("a configured route is redialled after its member had filled the pool first", async (t) => {
-  const site = await FrontSite.start(t);
-
-  // The member a learns of x from b. The dial of x comes later, and finds no free slot.
+/** The member a learns of x from b. The dial of x comes later, and finds no free slot. */
+async function letMemberDialFirst(site: FrontSite): Promise<void> {
   site.refuses = (from, to) => from === "x" && to === "a";
   await restart(site, "a");
   await restart(site, "b");
   await assertDelivers(site);
   site.refuses = () => false;
   await run(10 * SECOND);
+}
+
+test("a configured route is redialled after its member had filled the pool first", async (t) => {
+  const site = await FrontSite.start(t);
+  await letMemberDialFirst(site);
 
   // Nobody tells a of x now.
   await restart(site, "a");
+  await assertDelivers(site);
+});
+
+test("a reload that removes a route keeps the pool that its member has dialled", async (t) => {
+  const site = await FrontSite.start(t);
+  await letMemberDialFirst(site);
+
+  // A new connection would hide the loss of the pool.
+  site.refuses = () => true;
+  await site.reload("x", frontConfig("x", undefined, ["b", "c"]));
   await assertDelivers(site);
 });
 

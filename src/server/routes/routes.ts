@@ -336,8 +336,8 @@ export class Routes {
       return;
     }
     if (dial === undefined) {
-      if (route.redial === null || !link.isRegistered) return;
-      this.#redial(route.redial, route.info);
+      if (!link.isRegistered) return;
+      if (route.redial !== null) this.#redial(route.redial, route.info);
       if (route.configuredRedial !== null) this.#redial(route.configuredRedial, route.info);
     } else if (route.redial === null) dial.end();
     else dial.refused(link.shutdown.reason ?? "");

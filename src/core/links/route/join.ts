@@ -178,11 +178,10 @@ function takePoolSlot(
   return true;
 }
 
-/** Other dials may have filled the pool first. Their routes then redial this one's address too. */
+/** Other dials may have filled the pool first. Their routes must then redial a configured route. */
 function standFor({ route }: Link, spec: RouteSpec): void {
-  if (route === null) return;
-  route.redial ??= spec;
-  if (spec.isExplicit && !route.redial.isExplicit) route.configuredRedial = spec;
+  if (route === null || route.redial?.isExplicit === true) return;
+  if (spec.isExplicit) route.configuredRedial = spec;
 }
 
 /** Passes the reconnect settings of a duplicate route to the route that stays. */

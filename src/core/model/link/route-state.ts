@@ -27,8 +27,8 @@ export class RouteState extends PeerState {
    */
   redial: RouteSpec | null;
   /**
-   * A configured route to the same member, if `redial` is from gossip. Both are dialled: gossip's
-   * address has few retries, and the configured one may be down or lead to another member by then.
+   * A configured route to the same member, which is dialled beside `redial`. An address from gossip
+   * has few retries, and the configured one may be down or lead to another member by then.
    */
   configuredRedial: RouteSpec | null = null;
   /** The peer's last INFO about itself. */
