@@ -97,8 +97,15 @@ async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promi
     // Depending on which write fails, the member stops all its streams or only that one.
     const named =
       /acme-hub-3 answer, but have elected no leader|no vote from acme-hub-2, acme-hub-3/;
-    await eventually("the lost quorum", async () => named.test((await watch.list()).text));
-    for (const disk of faults.disks) disk.end();
+    let text = "";
+    try {
+      await eventually(
+        () => `the lost quorum in:\n${text}\n${third.running.text.slice(-4000)}`,
+        async () => named.test(({ text } = await watch.list()).text),
+      );
+    } finally {
+      for (const disk of faults.disks) disk.end();
+    }
     await Promise.all([restart(second), restart(third)]);
     await fleet.assertEachReadingOnce();
   });

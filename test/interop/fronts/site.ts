@@ -285,8 +285,9 @@ export class FrontedFleet {
     await eventually(
       () => `${JSON.stringify(wanted)} in ${JSON.stringify(subjects)}`,
       async () => {
-        const { state } = await this.site.api("STREAM.INFO.READINGS", { subjects_filter: ">" });
-        subjects = state.subjects ?? {};
+        const info = await this.site.api("STREAM.INFO.READINGS", { subjects_filter: ">" });
+        if (info.error) throw new Error(JSON.stringify(info.error));
+        subjects = info.state.subjects ?? {};
         return wanted.every(([subject, made]) => (subjects[subject] ?? 0) >= made);
       },
     );
