@@ -1,5 +1,5 @@
-/** Follows "If two members have lost their disks" of docs/large-fleets.md, while the fronts run. */
-import { equal, ok } from "node:assert/strict";
+/** Follows "If two members have lost their disks" of docs/large-fleets.md. */
+import { doesNotMatch, equal, ok } from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -7,7 +7,9 @@ import { blockOf } from "../generated/manual.ts";
 import { natsServer, skipWithout } from "../servers.ts";
 import { eventually, FrontedFleet, type Machine } from "./site.ts";
 
-const INSTALL = blockOf("large-fleets", "on each empty member");
+const INSTALL = /^sudo frond fleet install.*/m.exec(blockOf("large-fleets", "each empty member"));
+/** An empty member that says this can be elected without the member that has the data. */
+const EXPECTS_TWO = /Adjusting JetStream expected peer set size to 2/;
 const options = { skip: skipWithout(natsServer) };
 
 async function loseDisks(members: readonly Machine[]): Promise<void> {
@@ -16,9 +18,10 @@ async function loseDisks(members: readonly Machine[]): Promise<void> {
 }
 
 async function install(fleet: FrontedFleet, members: readonly Machine[]): Promise<void> {
+  ok(INSTALL);
   for (const member of members) {
     const own = `$1 acme/hubs/${member.host}.tar --dir ${member.folder}`;
-    await fleet.run(INSTALL.replace(/^sudo (.*) \S+\.tar/, own));
+    await fleet.run(INSTALL[0].replace(/^sudo (.*) \S+\.tar/, own));
     await member.start();
   }
 }
@@ -35,8 +38,12 @@ async function start(t: TestContext) {
   return { fleet, device, survivor, others };
 }
 
+const stopFronts = ({ fronts }: FrontedFleet) => Promise.all(fronts.map((front) => front.stop()));
+
 async function assertRestored(fleet: FrontedFleet, survivor: Machine): Promise<void> {
   for (const member of fleet.members) await member.healthy();
+  for (const member of fleet.members.slice(1)) doesNotMatch(member.running.text, EXPECTS_TWO);
+  await Promise.all(fleet.fronts.map((front) => front.start()));
   await fleet.assertEachReadingOnce();
   // Only the two copies can answer now.
   await survivor.stop("SIGKILL");
@@ -48,11 +55,12 @@ test("two empty members copy the streams of one that kept running", options, asy
   const { fleet, device, survivor, others } = await start(t);
   await loseDisks(others);
   await device.publish(500);
+  await stopFronts(fleet);
   await install(fleet, others);
   await assertRestored(fleet, survivor);
 });
 
-test("empty members form a new cluster, unless the third starts first", options, async (t) => {
+test("empty members form a new cluster only while the fronts run", options, async (t) => {
   const { fleet, device, survivor, others } = await start(t);
   await survivor.stop("SIGKILL");
   await loseDisks(others);
@@ -63,9 +71,15 @@ test("empty members form a new cluster, unless the third starts first", options,
     return answer.error === undefined && answer;
   });
   equal(names.total, 0);
+  ok(others.some(({ running }) => EXPECTS_TWO.test(running.text)));
 
   await loseDisks(others);
-  await survivor.start();
+  await stopFronts(fleet);
   await install(fleet, others);
+  await eventually("an election without the third member", async () => {
+    const answers = await Promise.all(others.map((member) => member.monitor("raftz")));
+    return JSON.stringify(answers).match(/"term":([2-9]|\d\d)/) !== null;
+  });
+  await survivor.start();
   await assertRestored(fleet, survivor);
 });
