@@ -101,7 +101,11 @@ async function faultsOfMembers(t: TestContext, fronts: readonly string[]): Promi
     try {
       await eventually(
         () => `the lost quorum in:\n${text}\n${third.running.text.slice(-4000)}`,
-        async () => named.test(({ text } = await watch.list()).text),
+        async () => {
+          // The failed write may have been one that the member can do without.
+          await device.publish(100);
+          return named.test(({ text } = await watch.list()).text);
+        },
       );
     } finally {
       for (const disk of faults.disks) disk.end();
