@@ -1,24 +1,18 @@
 /** Plays the generated cases side by side on two builds, and reports where the newer one is worse. */
-import { availableParallelism } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
-import { reservePorts } from "../support/ports.ts";
 import { seedsOf } from "../support/seeds.ts";
 import type { FollowerName } from "./copy.ts";
 import { play, type Run, TargetFailure } from "./play.ts";
 import { type OriginName, type Scenario, scenarioOf } from "./scenarios.ts";
-import { PORTS_OF_A_RUN } from "./topology.ts";
+import { MAX_RUNS, Slots } from "./slots.ts";
 import { defectsOf, describe, regressionsOf } from "./verdict.ts";
 
 const SEEDS = 150;
-/** A run needs about 3 % of a core. On busy cores, the members of a cluster elect no leader. */
-const RUNS_AT_ONCE = 18 * Math.min(availableParallelism(), 2);
-/** Servers need their CPU time at the start, so the runs do not start together. */
-const START_INTERVAL = 500;
 /**
  * Real time varies, so a suspect case is repeated. A follower fails if this many of its runs, of at most
- * one more, are worse than every run of the previous release.
+ * one more, are worse than every run of the previous release. An election can make half the runs of
+ * either build slow, so three would agree by chance.
  */
-const CONFIRMATIONS = 3;
+const CONFIRMATIONS = 5;
 /** A cluster of nats-server sometimes does not form, or refuses a stream after its faults. */
 const ATTEMPTS = 3;
 const LOG_LINES = 6;
@@ -33,35 +27,6 @@ export interface Setup {
   readonly showsLimits: boolean;
   /** The cases to replay. All their outcomes are printed. */
   readonly seeds?: readonly number[] | undefined;
-}
-
-/** Limits the runs that play at once. Each slot has its own ports. */
-class Slots {
-  readonly #free: (readonly number[])[] = [];
-  readonly #waiting: ((ports: readonly number[]) => void)[] = [];
-  #created = 0;
-  #nextStart = 0;
-
-  async use<T>(work: (ports: readonly number[]) => Promise<T>): Promise<T> {
-    const ports = this.#free.pop() ?? (await this.#take());
-    const now = performance.now();
-    this.#nextStart = Math.max(now, this.#nextStart + START_INTERVAL);
-    await sleep(this.#nextStart - now);
-    try {
-      return await work(ports);
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#free.push(ports);
-      else next(ports);
-    }
-  }
-
-  #take(): Promise<readonly number[]> {
-    if (this.#created === RUNS_AT_ONCE)
-      return new Promise((resolve) => this.#waiting.push(resolve));
-    this.#created++;
-    return reservePorts(PORTS_OF_A_RUN);
-  }
 }
 
 class Comparison {
@@ -117,15 +82,15 @@ class Comparison {
   async #confirm(scenario: Scenario, before: Run, after: Run): Promise<void> {
     const first = regressions(before, after);
     if (first.size === 0) return;
-    const pairs = [
-      [before, after] as const,
-      ...(await Promise.all([this.#pair(scenario), this.#pair(scenario)])),
-    ];
+    const pairs: [Run, Run][] = [[before, after]];
     const count = (name: FollowerName): number =>
       pairs.filter(([, later]) => pairs.every(([earlier]) => regressions(earlier, later).has(name)))
         .length;
     const most = (): number => Math.max(...[...first.keys()].map(count));
-    if (most() === CONFIRMATIONS - 1) pairs.push(await this.#pair(scenario));
+    while (most() < CONFIRMATIONS && most() >= pairs.length - 1) {
+      const length = Math.min(2, CONFIRMATIONS - most());
+      pairs.push(...(await Promise.all(Array.from({ length }, () => this.#pair(scenario)))));
+    }
     const texts = [...first].map(([name, text]) => `${name} ${text} in ${count(name)}`);
     const what = `of ${pairs.length} pairs, ${texts.join(", ")}`;
     if (most() < CONFIRMATIONS) {
@@ -209,7 +174,7 @@ export async function compare(setup: Setup): Promise<boolean> {
         console.log(`… ${played} cases after ${Math.round(process.uptime())} s`);
     }
   };
-  await Promise.all(Array.from({ length: Math.ceil(RUNS_AT_ONCE * 0.7) }, worker));
+  await Promise.all(Array.from({ length: Math.ceil(MAX_RUNS * 0.7) }, worker));
   const { followers, limits, better, unconfirmed, failures } = comparison.totals;
   console.log(
     `${seeds.length} cases with ${followers} followers: ${failures} cases failed, and ${unconfirmed} did not fail again. ` +
