@@ -1283,24 +1283,6 @@ declare function allNkeys(options: Pick<Options, "authorization" | "accounts">):
 /** Returns every reason why a server cannot start with these options, the most relevant first. */
 declare function validateOptions(options: Options): readonly string[];
 
-interface OptionChange {
-    /** The member of `Options`, or a dotted name below one. */
-    readonly name: string;
-    /** The lines to log once the change is applied. */
-    readonly log: readonly string[];
-}
-interface OptionsDiff {
-    readonly changes: readonly OptionChange[];
-    /** The reasons why the reload is refused, the most relevant first. Empty if it is allowed. */
-    readonly refusals: readonly string[];
-}
-
-/** Compares all options of two configurations. */
-declare function diffOptions$1(old: Options, next: Options): OptionsDiff;
-
-/** Whether a remote must reconnect to apply its new options. */
-declare function needsNewLink$1(old: LeafRemoteOptions, next: LeafRemoteOptions): boolean;
-
 /** A key that identifies a remote by its URLs, account and credentials. */
 declare function remoteIdentity(remote: LeafRemoteOptions): string;
 
@@ -1350,22 +1332,10 @@ interface ConfigHost extends Omit<ConfigHost$1, "checkTls"> {
     /** What is wrong with the files of a TLS block, or null. */
     checkTls?(tls: TlsOptions): string | null;
 }
-/** @deprecated `OptionsInput` of `frond` checks every level. */
-type OptionsInput = {
-    readonly [Name in keyof Options | "listen" | "http" | "https"]?: InputValue;
-};
 /** Reads a configuration file. Throws a `ConfigError` that lists every problem. */
 declare function loadConfig(host: ConfigHost, file: string): LoadedOptions;
 /** As `loadConfig`, for a text. `file` is its name in errors, and the base of its includes. */
 declare function loadConfigText(host: ConfigHost, text: string, file?: string): LoadedOptions;
-/** @deprecated `startServer(options)` takes and checks the object itself. */
-declare function optionsFromObject(input: OptionsInput | Readonly<Record<string, InputValue>>, host?: ConfigHost | null): LoadedOptions;
-/** @deprecated Use `startServer({ configFile, ...overrides })`. */
-declare function applyOverrides(loaded: LoadedOptions, overrides: OptionsInput, host?: ConfigHost | null): LoadedOptions;
-/** @deprecated `server.reload` and `frond-server -t --test_reload` report what cannot change. */
-declare const diffOptions: typeof diffOptions$1;
-/** @deprecated `server.remotes` reconnects a link when a change needs it. */
-declare const needsNewLink: typeof needsNewLink$1;
 /** The name of a remote in messages. */
 declare function remoteName(remote: LeafRemoteOptions): string;
 /** Milliseconds for a text such as `1h30m`, or what is wrong with it. */
@@ -1375,7 +1345,7 @@ declare function parseDuration(text: string): number | {
 /** The URL without its password or token, for logs and messages. */
 declare function redactedUrl(url: ServerUrl): string;
 
-export { ConfigError, ConfigPlaces, allNkeys, allUsers, applyOverrides, defaultOptions, describeOptions, diffOptions, formatDuration, formatProblem, isBcryptHash, loadConfig, loadConfigText, needsNewLink, optionsFromObject, parseDuration, parseServerUrl, placeText, redactedUrl, remoteIdentity, remoteName, validateOptions };
+export { ConfigError, ConfigPlaces, allNkeys, allUsers, defaultOptions, describeOptions, formatDuration, formatProblem, isBcryptHash, loadConfig, loadConfigText, parseDuration, parseServerUrl, placeText, redactedUrl, remoteIdentity, remoteName, validateOptions };
 export type {
   AccountLimits,
   AccountOptions,
@@ -1403,10 +1373,7 @@ export type {
   MqttListenerOptions,
   MqttOptions,
   NkeyUserOptions,
-  OptionChange,
   Options,
-  OptionsDiff,
-  OptionsInput,
   OptionsOrigin,
   PendingPolicy,
   Place,

@@ -29,20 +29,6 @@ declare function crc32c(bytes: Uint8Array, start: number, end: number, seed: num
 /** Masks a CRC as S2 stores it: rotated, plus a constant. The result is unsigned. */
 declare function maskedCrc(crc: number): number;
 
-/**
- * Marks a log as compressed, and is an argument of `S2Encoder`. The encoders keep their own tables,
- * so the members remain only for programs that read them.
- */
-declare class S2Workspace {
-    #private;
-    /** @deprecated No encoder uses it. */
-    get fast(): Int32Array;
-    /** @deprecated No encoder uses it. */
-    get head(): Int32Array;
-    /** @deprecated No encoder uses it. */
-    get previous(): Int32Array;
-}
-
 /** Functions for which a platform may have faster versions. */
 interface S2Platform {
     readonly crc32c: Crc32c;
@@ -52,8 +38,7 @@ interface S2Platform {
 declare class S2Encoder {
     #private;
     mode: CompressionMode;
-    /** `workspace` is ignored. It remains for programs that pass one. */
-    constructor(mode: CompressionMode, workspace?: S2Workspace, platform?: S2Platform);
+    constructor(mode: CompressionMode, platform?: S2Platform);
     /**
      * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
      * frames, so the frames must not change until they are sent.
@@ -90,15 +75,9 @@ declare class S2Decoder {
 }
 /** Quotes a text with one character per byte, as Go's `%q` does. */
 declare function goQuote(latin1Text: string): string;
-/** @deprecated Use `buffer.toString("latin1", start, end)`. */
-declare function latin1(bytes: Uint8Array, start: number, end: number): string;
-/** @deprecated Use `Buffer.from(text, "latin1")`. */
-declare function latin1Bytes(text: string): Uint8Array;
-/** @deprecated Use `new TextEncoder().encode(text)`. */
-declare function utf8Bytes(text: string): Uint8Array;
 /** The UTF-8 bytes of a text, one character each. */
 declare function utf8ToLatin1(text: string): string;
 /** The inverse of `utf8ToLatin1`. */
 declare function latin1ToUtf8(text: string): string;
 
-export { S2Decoder, S2Encoder, S2Workspace, SubjectTransform, collide, compileTransform, crc32c, destinationPattern, goQuote, hasWildcard, isSubset, isValidLiteral, isValidSubject, latin1, latin1Bytes, latin1ToUtf8, maskedCrc, numberWildcards, utf8Bytes, utf8ToLatin1 };
+export { S2Decoder, S2Encoder, SubjectTransform, collide, compileTransform, crc32c, destinationPattern, goQuote, hasWildcard, isSubset, isValidLiteral, isValidSubject, latin1ToUtf8, maskedCrc, numberWildcards, utf8ToLatin1 };
