@@ -116,8 +116,6 @@ export interface Disk {
   freeBytes(): number;
   /** The free and the used space together, or Infinity if that is unknown. */
   totalBytes?(): number;
-  /** The dates of a file or folder, or null if it is missing. `created` is 0 if it is unknown. */
-  times?(path: string): { readonly modified: number; readonly created: number } | null;
   /** The names in a folder; none if the folder does not exist. */
   list(folder: string): string[];
   /** Whether the path is a symbolic link whose target is missing, such as a volume that is not mounted. */

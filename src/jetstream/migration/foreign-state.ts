@@ -91,11 +91,8 @@ export function isIndexed(index: ForeignIndex, blockNumber: number, seq: number)
 
 /** Before 2.10, each block has its own index, which is the only record of what was removed from it. */
 export interface BlockIndex {
-  readonly firstSeq: number;
   readonly lastSeq: number;
   readonly lastTime: Timestamp;
-  /** The removed messages after `firstSeq`. */
-  readonly gaps: ReadonlySet<number>;
   hasRemoved(seq: number): boolean;
 }
 
@@ -117,7 +114,7 @@ export function readBlockIndex(file: Uint8Array): BlockIndex {
   const gaps = new Set<number>();
   while (gaps.size < count && input.remaining > 0) gaps.add(firstSeq + input.varint());
   const hasRemoved = (seq: number): boolean => seq < firstSeq || gaps.has(seq);
-  return { firstSeq, lastSeq, lastTime, gaps, hasRemoved };
+  return { lastSeq, lastTime, hasRemoved };
 }
 
 export function readConsumerState(file: Uint8Array): PortableState {

@@ -3,13 +3,11 @@ import { finish, messageOf, rfc3339, wallTime } from "../../core/index.ts";
 import { MalformedError, pause, readFile, StorageError, textOf } from "../../storage/index.ts";
 import type { Disk, Steps, StorageHost } from "../../storage/index.ts";
 import { decode, optional, record, time, type Codec } from "../base/codec.ts";
-import { parseTime } from "../base/time.ts";
 import * as consumers from "../consumer/index.ts";
 import { saveImportedPosition } from "../sourcing/position.ts";
-import { type MessageStore, MessageView } from "../store/index.ts";
+import type { MessageStore, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import type { StreamMeta } from "../stream/meta.ts";
-import { isMisdated, olderThanImport } from "./file-times.ts";
 import { type BlockVisitor, readBlock } from "./foreign-block.ts";
 import { isIndexed, readBlockIndex, readConsumerState } from "./foreign-state.ts";
 import { readIndex, readSources } from "./foreign-state.ts";
@@ -103,36 +101,6 @@ export class ForeignStream {
     copy.finish();
   }
 
-  /**
-   * Corrects a copy that Frond 0.7 or earlier has made without reading the indexes of the blocks.
-   * It removes what nats-server had removed, and keeps what an index may have lost after the `receipt`.
-   */
-  *applyBlockIndexes(
-    store: MessageStore,
-    receipt: string,
-  ): Steps<{ removed: number; kept: number }> {
-    const counts = { removed: 0, kept: 0 };
-    const isOlder = this.#olderThanImport(store, receipt);
-    let blockStart = 1;
-    for (const block of this.blocks) {
-      const index = this.#readState(indexOf(block.number), readBlockIndex);
-      if (index === null) continue;
-      // Reading every block would delay the start for as long as the import took.
-      const first = store.nextSeq(null, blockStart);
-      const differs =
-        (first > 0 && first < index.firstSeq) || [...index.gaps].some((seq) => store.has(seq));
-      const seqs = differs ? this.#copiesOfRemoved(store, block, index) : [];
-      blockStart = index.lastSeq + 1;
-      if (isOlder(`${this.folder}/${indexOf(block.number)}`, index.lastTime.time)) {
-        for (const seq of seqs) if (store.remove(seq)) counts.removed++;
-        store.skipTo(index.lastSeq);
-      } else counts.kept += seqs.length;
-      yield (committed) => store.whenCommitted(committed);
-    }
-    yield (synced) => store.sync(synced);
-    return counts;
-  }
-
   *copyConsumers(store: MessageStore): Steps<number> {
     let count = 0;
     for (const name of this.#disk.list(`${this.folder}/obs`)) {
@@ -152,29 +120,6 @@ export class ForeignStream {
       yield pause;
     }
     return count;
-  }
-
-  #olderThanImport(store: MessageStore, receipt: string): ReturnType<typeof olderThanImport> {
-    const { created, config } = this.readMeta();
-    const { number = 0, path = "" } = this.blocks.at(-1) ?? {};
-    const index = this.#readState(indexOf(number), readBlockIndex);
-    const first = parseTime(created)?.time ?? 0;
-    const last = Math.max(first, index?.lastTime.time ?? 0);
-    // A mirror's messages have the times of their origin.
-    const end = index === null || config.mirror ? null : { path, seq: index.lastSeq, date: last };
-    if (end !== null && isMisdated(this.#disk, receipt, store, end)) return () => false;
-    return olderThanImport(this.#disk, receipt, { folder: this.folder, first, last });
-  }
-
-  /** A message with the same sequence but another time was stored after the import, and stays. */
-  #copiesOfRemoved(store: MessageStore, block: Block, index: BlockIndex): number[] {
-    const copied = new MessageView({ isTransient: true });
-    const seqs: number[] = [];
-    this.#readBlock(block, (kind, { seq, time, nanos }) => {
-      if (kind !== "message" || !index.hasRemoved(seq) || !store.load(seq, copied)) return;
-      if (copied.time === time && copied.nanos === nanos) seqs.push(seq);
-    });
-    return seqs;
   }
 
   #readBlock({ number, path, size }: Block, record: BlockVisitor["record"]): void {

@@ -37,7 +37,6 @@ interface Original {
   readonly path: string;
   readonly hasReceipt: boolean;
   readonly receipt: Uint8Array | null;
-  readonly needsIndexCheck: boolean;
 }
 
 /** Throws a `StorageError` if a stream cannot be imported. The server must then not start. */
@@ -115,8 +114,7 @@ function readOriginal(disk: Disk, stream: ForeignStream): Original {
   const meta = stream.readMeta();
   const path = `${RECEIPTS}/${folderName(`${stream.label} ${meta.created}`)}`;
   const hasReceipt = disk.size(path) >= 0;
-  const needsIndexCheck = hasReceipt && disk.size(`${path}.idx`) < 0 && stream.hasBlockIndexes;
-  return { stream, meta, path, hasReceipt, receipt: readHint(disk, path), needsIndexCheck };
+  return { stream, meta, path, hasReceipt, receipt: readHint(disk, path) };
 }
 
 /**
@@ -159,31 +157,20 @@ const readablePart = (name: string): string => folderName(name).replace(/-\w+$/,
 
 /**
  * A receipt keeps a stream from being imported again after it was deleted in Frond. It holds the
- * state of the original's last block, so that later writes by nats-server are noticed. A second
- * receipt says that the indexes of a nats-server before 2.10 have been checked.
+ * state of the original's last block, so that later writes by nats-server are noticed. Without the second
+ * receipt, a rollback to 1.1.0 would apply the indexes of a nats-server before 2.10 to the copy again.
  */
 function* importOnce(
   disk: Disk,
   host: StorageHost,
   storage: StreamStorage,
-  { stream, meta, path, hasReceipt, receipt, needsIndexCheck }: Original,
+  { stream, meta, path, hasReceipt, receipt }: Original,
 ): Steps {
-  const indexReceipt = `${path}.idx`;
   const fingerprint = fingerprintOf(stream);
   const place = disk.describe(stream.folder);
   if (hasReceipt) {
     if (receipt !== null && textOf(receipt) !== fingerprint)
-      return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
-    if (!needsIndexCheck) return;
-    try {
-      yield* correctCopy(host, storage, stream, meta, path);
-      yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
-    } catch (error) {
-      // The copy is usable as it is, so a full disk must not keep the server from starting.
-      if (!(error instanceof MalformedError || error instanceof StorageError)) throw error;
-      const what = `Cannot check stream '${stream.label}' for messages that nats-server had removed`;
-      host.log("warn", `  ${what}: ${error.message}. The next start tries again`);
-    }
+      host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
     return;
   }
   const existing = storage.recover(stream.account).find(({ name }) => name === stream.name);
@@ -192,35 +179,13 @@ function* importOnce(
     host.log("warn", `  ${place} is not imported, because stream '${stream.label}' already exists`);
   }
   if (existing === undefined && stream.hasBlockIndexes)
-    yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
+    yield* replaceFile(disk, `${path}.idx`, utf8Bytes(fingerprint));
   try {
     yield* replaceFile(disk, path, utf8Bytes(fingerprint));
   } catch (error) {
     if (existing === undefined || !(error instanceof StorageError)) throw error;
     const what = `Cannot record the import of stream '${stream.label}'`;
     host.log("warn", `  ${what}: ${error.message}. The next start tries again`);
-  }
-}
-
-/** Leaves a stream alone that was deleted, or created again under the same name. */
-function* correctCopy(
-  host: StorageHost,
-  storage: StreamStorage,
-  stream: ForeignStream,
-  { created }: StreamMeta,
-  receipt: string,
-): Steps {
-  const store = storage.recover(stream.account).find(({ name }) => name === stream.name)?.store;
-  if (store?.meta.includes(JSON.stringify(created)) !== true) return;
-  const { removed, kept } = yield* stream.applyBlockIndexes(store, receipt);
-  if (removed > 0) {
-    const text = `Removed ${removed} messages from stream '${stream.label}' that nats-server had removed before the import`;
-    host.log("notice", `  ${text}`);
-  }
-  if (kept > 0) {
-    const text = `Kept ${kept} messages in stream '${stream.label}' that nats-server has removed from its own files`;
-    const reason = "because those files may have changed since the import";
-    host.log("warn", `  ${text}, ${reason}. Delete the messages if you do not want them`);
   }
 }
 

@@ -13,14 +13,11 @@ import {
   runSteps,
   startOrFail,
   type Steps,
-  type StorageError,
   textOf,
 } from "../../storage/index.ts";
 import type { Syncable } from "./background-syncs.ts";
-import { Witnesses } from "./witnesses.ts";
 
 const VERSION = 2;
-/** A record of version 1 names no witness. */
 const NO_WITNESS = 0;
 const SEGMENT_BYTES = 1024 * 1024;
 /** The consumers' files are synced after this delay, so that a burst of changes has the disk to itself. */
@@ -45,6 +42,8 @@ interface Replayable extends Syncable {
 }
 
 interface LoggedChange extends ConsumerChange {
+  readonly version: number;
+  /** Records of 0.7.0 to 1.1.0 name an empty file, and are void if a run that ignored them has deleted it. */
   readonly witness: number;
 }
 
@@ -60,7 +59,8 @@ type ChangesPlace = Pick<LogOptions, "disk" | "host" | "folder" | "cipher">;
 
 export class ConsumerChanges {
   readonly #place: ChangesPlace;
-  readonly #witnesses: Witnesses;
+  /** The files that recovered changes name. */
+  readonly #witnesses = new Set<string>();
   /** The last change of each consumer, by its folder. */
   readonly #entries = new Map<string, Entry>();
   /** Forgotten changes whose removal is not synced, by folder. */
@@ -75,7 +75,6 @@ export class ConsumerChanges {
 
   constructor(place: ChangesPlace) {
     this.#place = place;
-    this.#witnesses = new Witnesses(place.disk, place.host);
     if (this.#mayHaveFiles()) this.#open();
   }
 
@@ -86,7 +85,7 @@ export class ConsumerChanges {
 
   /** Whether recovery must keep this file. */
   needs(path: string): boolean {
-    return this.#witnesses.paths.has(path);
+    return this.#witnesses.has(path);
   }
 
   /** Calls back when the change would survive a power cut. */
@@ -97,15 +96,10 @@ export class ConsumerChanges {
     const synced: Completion = (error) =>
       error === null || hasEarlier ? done(error) : journal.sync(done);
     if (log.failure !== null) return synced(log.failure);
-    const outcomes: (StorageError | null)[] = [];
-    const afterBoth: Completion = (error) => {
-      if (outcomes.push(error) === 2) synced(outcomes[0] ?? error);
-    };
-    const witness = this.#witnesses.provide(change.folder, afterBoth);
-    const seq = log.append(encode({ ...change, witness }));
+    const seq = log.append(encode(change));
     this.#replace(change.folder, { seq, journal, recovered: null });
     this.#scheduleCheckpoint();
-    log.sync(afterBoth);
+    log.sync(synced);
   }
 
   /** The names of the consumers below a folder that have a change to replay. */
@@ -117,7 +111,7 @@ export class ConsumerChanges {
   replay(folder: string, journal: Replayable): void {
     const entry = this.#entries.get(folder);
     if (!entry?.recovered || entry.journal !== null) return;
-    if (entry.recovered.witness === NO_WITNESS) {
+    if (entry.recovered.version === 1) {
       this.#wasIgnored ||= journal.supersedes(entry.recovered);
       if (this.#wasIgnored) return this.forget(folder);
     }
@@ -180,7 +174,7 @@ export class ConsumerChanges {
   }
 
   *#removeFiles(): Steps {
-    for (const path of [this.#place.folder, ...this.#witnesses.paths])
+    for (const path of [this.#place.folder, ...this.#witnesses])
       yield (done) => this.#place.disk.remove(path, done);
   }
 
@@ -207,9 +201,21 @@ export class ConsumerChanges {
     }
     for (const [folder, { recovered }] of this.#entries) {
       const witness = recovered?.witness ?? NO_WITNESS;
-      if (witness !== NO_WITNESS && !this.#witnesses.find(folder, witness)) this.forget(folder);
+      if (witness !== NO_WITNESS && !this.#findWitness(folder, witness)) this.forget(folder);
     }
     return this.#log;
+  }
+
+  #findWitness(consumer: string, id: number): boolean {
+    // A consumer's folder is `<account>/<stream>/consumers/<consumer>`.
+    const path = `${consumer.split("/").slice(0, -3).join("/")}/deleted.witness-${id}`;
+    try {
+      if (this.#place.disk.size(path) < 0) return false;
+    } catch {
+      // Only a missing file voids the change.
+    }
+    this.#witnesses.add(path);
+    return true;
   }
 
   #below(parent: string): [string, Entry][] {
@@ -270,9 +276,9 @@ export class ConsumerChanges {
 /** A stream's folder is named after its account's, which ends with a hash. */
 const isConsumerFolder = (folder: string): boolean => folder.split("/").at(-2) === "consumers";
 
-function encode(change: LoggedChange): Uint8Array {
+function encode(change: ConsumerChange): Uint8Array {
   const { folder, name, meta, journalSeq, startAhead, snapshot } = change;
-  const out = new ByteWriter().varint(VERSION).varint(change.witness).varint(journalSeq);
+  const out = new ByteWriter().varint(VERSION).varint(NO_WITNESS).varint(journalSeq);
   for (const text of [folder, name, meta]) {
     const bytes = utf8Bytes(text);
     out.varint(bytes.length).put(bytes);
@@ -289,6 +295,7 @@ function decode(body: ByteReader): LoggedChange | null {
   const head = { journalSeq: body.varint(), folder: text(), name: text(), meta: text() };
   return {
     ...head,
+    version,
     witness,
     startAhead: body.varint(),
     snapshot: Uint8Array.from(body.take(body.remaining)),

@@ -1,8 +1,9 @@
 /** The folders of streams and consumers: what may be deleted, and how. */
 import { type Disk, StorageError, type StorageHost } from "../../storage/index.ts";
 import type { ConsumerChanges } from "./consumer-changes.ts";
-import { TRASH_PREFIX } from "./witnesses.ts";
 
+/** A deleted store's folder has this prefix until it is removed. */
+export const TRASH_PREFIX = "deleted.";
 /** Marks a draft. It is a file and not a note, so that damage cannot bring it back. */
 export const DRAFT_FILE = "draft";
 

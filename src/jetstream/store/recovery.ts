@@ -8,10 +8,15 @@ import {
   startOrFail,
 } from "../../storage/index.ts";
 import type { Disk } from "../../storage/index.ts";
-import { discardFolder, type FolderContext, holdsOnlyZeros, listFolder } from "./folders.ts";
+import {
+  discardFolder,
+  type FolderContext,
+  holdsOnlyZeros,
+  listFolder,
+  TRASH_PREFIX,
+} from "./folders.ts";
 import type { Recovered } from "./message-store.ts";
 import type { StoredAsset } from "./stored-asset.ts";
-import { TRASH_PREFIX } from "./witnesses.ts";
 
 /** The stores of one kind in one folder. */
 export interface Shelf<Store> {

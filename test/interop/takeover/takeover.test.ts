@@ -3,12 +3,11 @@
  * must see the same on both.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { cpSync, readdirSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { PATIENT } from "../../support/until.ts";
 import { mqttPort } from "../mqtt/brokers.ts";
 import { natsClient } from "../mqtt/clients.ts";
 import { frondServer, natsCli, natsServer, natsServer210, oldNatsServer } from "../servers.ts";
@@ -68,16 +67,6 @@ async function observe(
   return { seen: { ...parts[0], ...parts[1] }, log: await stop() };
 }
 
-/** Frond 0.7 made the same copy, because it did not read the indexes of 2.9's blocks. */
-async function importWithoutIndexes(t: TestContext, dir: string): Promise<string> {
-  const files = readdirSync(dir, { recursive: true, encoding: "utf8" });
-  const indexes = files.filter((file) => file.endsWith(".idx")).map((file) => join(dir, file));
-  for (const path of indexes) renameSync(path, `${path}.hidden`);
-  await (await run(t, frondServer, dir)).stop();
-  for (const path of indexes) renameSync(`${path}.hidden`, path);
-  return dir;
-}
-
 for (const [minor, writer] of [
   [9, oldNatsServer],
   [10, natsServer210],
@@ -90,11 +79,10 @@ for (const [minor, writer] of [
     const creations = await writeStreams({ nc, dir, minor });
     await writeMqtt(t, port, minor);
     await stop();
-    const copies = [copyOf(dir)];
-    if (minor === 9) copies.push(await importWithoutIndexes(t, copyOf(dir)));
-    const [upgraded, ...takenOver] = await Promise.all([
+    const copy = copyOf(dir);
+    const [upgraded, { seen, log }] = await Promise.all([
       observe(t, natsServer, dir, { minor, creations }),
-      ...copies.map((copy) => observe(t, frondServer, copy, { minor, creations })),
+      observe(t, frondServer, copy, { minor, creations }),
     ]);
     const expected = upgraded.seen;
     ok(expected["MQTT retained"].messages.includes("boiler/target new 1 true"));
@@ -103,45 +91,8 @@ for (const [minor, writer] of [
     // 2.15 takes the consumers of an older server for different ones, and Frond does not.
     for (const part of Object.keys(expected))
       if (part.startsWith("repeated $JS.API.CONSUMER.")) expected[part] = undefined;
-    for (const [i, { seen, log }] of takenOver.entries()) {
-      const when = i === 0 ? "" : ", imported by an earlier release";
-      for (const part of Object.keys({ ...expected, ...seen }))
-        await t.test(part + when, () => deepEqual(seen[part], expected[part]));
-      equal(/\[(WRN|ERR)\].*/.exec(log)?.[0], undefined);
-    }
+    for (const part of Object.keys({ ...expected, ...seen }))
+      await t.test(part, () => deepEqual(seen[part], expected[part]));
+    equal(/\[(WRN|ERR)\].*/.exec(log)?.[0], undefined);
   });
 }
-
-test(
-  "messages stay that nats-server 2.9 has deleted after an earlier import",
-  { skip: skipWithout(oldNatsServer) },
-  async (t) => {
-    const dir = directory();
-    const ask = async (program: Program, where: string, ...requests: [string, object][]) => {
-      const { nc, stop } = await run(t, program, where);
-      for (const [subject, body] of requests)
-        await nc.request(subject, JSON.stringify(body), PATIENT);
-      const { state } = await (await jetstreamManager(nc, PATIENT)).streams.info("S");
-      await stop();
-      return state.messages;
-    };
-    const remove = (seq: number): [string, object] => [
-      "$JS.API.STREAM.MSG.DELETE.S",
-      { seq, no_erase: true },
-    ];
-    await ask(
-      oldNatsServer,
-      dir,
-      ["$JS.API.STREAM.CREATE.S", { name: "S" }],
-      ["S", {}],
-      ["S", {}],
-      ["S", {}],
-      remove(1),
-    );
-    await importWithoutIndexes(t, dir);
-    const untouched = copyOf(dir);
-    equal(await ask(oldNatsServer, dir, remove(2)), 1);
-    const stores = [untouched, dir, copyOf(dir)];
-    deepEqual(await Promise.all(stores.map((one) => ask(frondServer, one))), [2, 3, 3]);
-  },
-);

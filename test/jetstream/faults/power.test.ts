@@ -177,8 +177,8 @@ function logChange(f: Fixture, head: number[], name = "C"): void {
   log.flush();
 }
 
-for (const head of [[1], [2, 77]])
-  test(`a change in format version ${head[0]} restores its consumer`, () => {
+for (const head of [[1], [2, 77], [2, 0]])
+  test(`a change that begins with ${head.join(" ")} restores its consumer`, () => {
     const f = new Fixture().fill(3);
     logChange(f, head);
     f.disk.write(`${ACCOUNT}/deleted.witness-77`, 0, new Uint8Array(), ignore);
@@ -194,28 +194,12 @@ const configs = (f: Fixture): string[] =>
         `${name} ${config.description}`,
     );
 
-const LATER_CHANGES: Record<string, (f: Fixture) => unknown> = {
-  "changed a consumer": (f) => f.add({ description: "later" }),
-  "deleted a consumer": (f) => f.api("CONSUMER.DELETE.S.C"),
-  "replaced a consumer": (f) => [f.api("CONSUMER.DELETE.S.C"), f.add({ description: "later" })],
-  "replaced the stream": (f) => [f.api("STREAM.DELETE.S"), f.addStream()],
-};
-
-for (const [what, change] of Object.entries(LATER_CHANGES))
-  test(`logged changes are void after a run that ignored them has ${what}`, () => {
-    const f = new Fixture().add({ description: "first" });
-    const upgrade = unsynced(f, CHANGES);
-    // Without the log, a start does what that of 0.5 does.
-    f.disk.remove("frond.store/consumer-changes", ignore);
-    f.restart({ kill: true });
-    change(f);
-    const expected = configs(f);
-    upgrade();
-    deepEqual(configs(f), expected);
-    f.advance(SYNC_INTERVAL);
-    cutPower(f.add({ description: "last" }, "D"));
-    deepEqual(configs(f), [...expected, "D last"]);
-  });
+test("a change is void if the witness that it names is gone", () => {
+  const f = new Fixture().fill(3);
+  logChange(f, [2, 77]);
+  f.restart({ kill: true });
+  deepEqual(configs(f), []);
+});
 
 test("changes in format version 1 are void once a consumer's files are newer", () => {
   const f = new Fixture().add().add({ filter_subject: "s.a" });
