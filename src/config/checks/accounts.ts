@@ -8,11 +8,14 @@ import {
   isTextSubset,
   isValidLiteral,
   isValidSubject,
+  itemsNear,
+  PatternIndex,
   type ExportDefinition,
   type ServiceImportSpec,
   type StreamImportDefinition,
 } from "../../core/index.ts";
 import type { AccountOptions, Options } from "../options.ts";
+import { earlierServices } from "../tables/accounts/account-sharing.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import { numbered, patternOf, transformFault } from "./transform.ts";
 import { quote } from "../language/value.ts";
@@ -27,40 +30,65 @@ export interface Accepted {
   readonly local: string;
 }
 
-interface World {
-  readonly accounts: ReadonlyMap<string, AccountOptions>;
-  readonly streams: Map<string, Accepted[]>;
-  readonly services: Map<string, Accepted[]>;
+/** An account, indexed so that an import is compared only with the subjects near its own. */
+class Party {
+  readonly name: string;
+  readonly #exports: readonly ExportDefinition[];
+  /** The accepted stream imports by their local subject. */
+  readonly streams = new PatternIndex<Accepted>();
+  /** The exporter and the subject of each of `streams`. */
+  readonly streamKeys = new Set<string>();
+  /** The accepted service imports by the exporter's subject. */
+  readonly services = new PatternIndex<Accepted>();
+  /** Duplicates are found again here, because account hashes have been expanded since parsing. */
+  readonly earlierServices: ReadonlyMap<unknown, ServiceImportSpec>;
+
+  constructor({ name, exports, imports }: AccountOptions) {
+    this.name = name;
+    this.#exports = exports;
+    this.earlierServices = earlierServices(imports);
+  }
+
+  /** The exports that cover a subject, in the order of the file. */
+  offers(kind: "stream" | "service", subject: string): ExportDefinition[] {
+    return itemsNear(this.#exports, subject).filter(
+      (item) => item.kind === kind && isTextSubset(subject, item.subject),
+    );
+  }
 }
+
+type World = ReadonlyMap<string, Party>;
 
 /** Returns all errors in the accounts' exports and imports. */
 export function accountFaults(
   options: Pick<Options, "accounts" | "noSystemAccount" | "mappings">,
 ): readonly string[] {
   const list = options.accounts ?? [];
-  const accounts = new Map(list.map((account) => [account.name, account]));
-  const world: World = { accounts, streams: new Map(), services: new Map() };
+  const parties = list.map((account) => [account, new Party(account)] as const);
+  const world: World = new Map(parties.map(([, party]) => [party.name, party]));
   const faults: string[] = [];
-  const each = (check: (account: AccountOptions) => readonly (string | null)[]): void => {
-    for (const account of list) {
-      for (const fault of check(account)) if (fault !== null) faults.push(fault);
+  const each = (
+    check: (account: AccountOptions, party: Party) => readonly (string | null)[],
+  ): void => {
+    for (const [account, party] of parties) {
+      for (const fault of check(account, party)) if (fault !== null) faults.push(fault);
     }
   };
   // As in nats-server, exports can name `$G` only if top-level mappings have created it.
   const known = (name: string): boolean =>
-    accounts.has(name) || (name === GLOBAL_ACCOUNT && options.mappings.length > 0);
+    world.has(name) || (name === GLOBAL_ACCOUNT && options.mappings.length > 0);
   each((account) => account.exports.flatMap((item) => exportFaults(item, known)));
-  each((account) =>
-    account.exports.map((item) => latencyFault(account, item, options.noSystemAccount)),
+  each((account, party) =>
+    account.exports.map((item) => latencyFault(party, item, options.noSystemAccount)),
   );
-  each((account) =>
+  each((account, party) =>
     account.imports.map((item) =>
-      item.kind === "stream" ? streamImportFault(account, item, world) : null,
+      item.kind === "stream" ? streamImportFault(party, item, world) : null,
     ),
   );
-  each((account) =>
+  each((account, party) =>
     account.imports.map((item) =>
-      item.kind === "service" ? serviceImportFault(account, item, world) : null,
+      item.kind === "service" ? serviceImportFault(party, item, world) : null,
     ),
   );
   return faults;
@@ -84,7 +112,7 @@ function exportFaults(
 }
 
 function latencyFault(
-  account: AccountOptions,
+  account: Party,
   item: ExportDefinition,
   noSystemAccount: boolean,
 ): string | null {
@@ -92,9 +120,7 @@ function latencyFault(
   const { subject } = item.latency;
   const prefix = `Error adding service latency sampling for ${quote(item.subject)}`;
   if (noSystemAccount) return `${prefix}: system account not setup`;
-  const exported = account.exports.some(
-    (other) => other.kind === "service" && isTextSubset(subject, other.subject),
-  );
+  const exported = account.offers("service", subject).length > 0;
   let fault: string | null = null;
   if (!isValidLiteral(subject) || exported) fault = "invalid publish subject";
   else if (item.responseType !== "singleton") fault = "bad service response type";
@@ -102,11 +128,11 @@ function latencyFault(
 }
 
 function streamImportFault(
-  importer: AccountOptions,
+  importer: Party,
   item: StreamImportDefinition,
   world: World,
 ): string | null {
-  const exporter = world.accounts.get(item.account);
+  const exporter = world.get(item.account);
   if (exporter === undefined) {
     return `${quote(item.account)} account not defined for stream import`;
   }
@@ -132,20 +158,15 @@ function streamImportFault(
     }
     to = patternOf(to);
   }
-  const accepted = acceptedBy(world.streams, importer.name);
-  if (accepted.some((other) => other.account === exporter.name && other.remote === from)) {
-    return fault("stream import already exists");
-  }
-  accepted.push({ account: exporter.name, remote: from, local: to });
+  const key = JSON.stringify([exporter.name, from]);
+  if (importer.streamKeys.has(key)) return fault("stream import already exists");
+  importer.streamKeys.add(key);
+  importer.streams.set({ account: exporter.name, remote: from, local: to }, [to]);
   return null;
 }
 
-function serviceImportFault(
-  importer: AccountOptions,
-  item: ServiceImportSpec,
-  world: World,
-): string | null {
-  const exporter = world.accounts.get(item.account);
+function serviceImportFault(importer: Party, item: ServiceImportSpec, world: World): string | null {
+  const exporter = world.get(item.account);
   if (exporter === undefined) {
     return `${quote(item.account)} account not defined for service import`;
   }
@@ -156,7 +177,8 @@ function serviceImportFault(
     return fault("service import not authorized");
   }
   const pattern = hasWildcard(subject) ? patternOf(local) : local;
-  const importsOf = (name: string): readonly Accepted[] => acceptedBy(world.services, name);
+  const importsOf = (name: string, near: string): readonly Accepted[] =>
+    world.get(name)?.services.overlapping([near]) ?? [];
   const cycle = serviceCycle(importsOf, exporter.name, pattern, new Set([importer.name]));
   if (cycle !== null) return fault(cycle);
   if (hasWildcard(subject) && subject !== local) {
@@ -166,28 +188,15 @@ function serviceImportFault(
       return fault(`failed to create mapping transform for service import subject ${what}`);
     }
   }
-  // Check for duplicates again, because account hashes have been expanded since parsing.
-  const same = importer.imports.find(
-    (other) => other.kind === "service" && other.to === local && other.account === item.account,
-  );
-  if (same !== undefined && same !== item) {
+  const same = importer.earlierServices.get(item);
+  if (same !== undefined) {
     const previous = `account ${quote(same.account)}, subject ${quote(same.subject)}`;
     return fault(
       `duplicate service import subject ${quote(local)}, previously used in import for ${previous}`,
     );
   }
-  acceptedBy(world.services, importer.name).push({
-    account: exporter.name,
-    remote: subject,
-    local: pattern,
-  });
+  importer.services.set({ account: exporter.name, remote: subject, local: pattern }, [subject]);
   return null;
-}
-
-function acceptedBy(map: Map<string, Accepted[]>, account: string): Accepted[] {
-  const list = map.get(account) ?? [];
-  map.set(account, list);
-  return list;
 }
 
 /**
@@ -196,15 +205,15 @@ function acceptedBy(map: Map<string, Accepted[]>, account: string): Accepted[] {
  * one, and their account lists add up.
  */
 function mayImport(
-  exporter: AccountOptions,
+  exporter: Party,
   importer: string,
   kind: "stream" | "service",
   subject: string,
 ): boolean {
   if (!isValidSubject(subject)) return false;
-  const offers = exporter.exports.filter((item) => item.kind === kind);
+  const offers = exporter.offers(kind, subject);
   const exact = offers.find((item) => item.subject === subject);
-  const offer = exact ?? offers.find((item) => isTextSubset(subject, item.subject));
+  const offer = exact ?? offers[0];
   if (offer === undefined) return false;
   const same = offers.filter((item) => item.subject === offer.subject);
   const position = same.findLast(isRestricted)?.accountTokenPosition ?? 0;
@@ -230,11 +239,9 @@ function streamCycle(
   visited: Set<string>,
 ): string | null {
   if (visited.size >= MAX_DEPTH) return TOO_DEEP;
-  const exported = world.accounts
-    .get(account)
-    ?.exports.some((item) => item.kind === "stream" && isTextSubset(subject, item.subject));
-  if (exported !== true) return null;
-  for (const item of world.streams.get(account) ?? []) {
+  const party = world.get(account);
+  if (party === undefined || party.offers("stream", subject).length === 0) return null;
+  for (const item of party.streams.overlapping([subject])) {
     if (!textsCollide(subject, item.local)) continue;
     if (visited.has(item.account)) return CYCLE;
     visited.add(account);
@@ -245,15 +252,18 @@ function streamCycle(
   return null;
 }
 
-/** Looks for a cycle of service imports back to a `visited` account. Returns an error or null. */
+/**
+ * Looks for a cycle of service imports back to a `visited` account. Returns an error or null.
+ * `importsOf` may leave out the imports that do not overlap the subject.
+ */
 export function serviceCycle(
-  importsOf: (account: string) => readonly Accepted[],
+  importsOf: (account: string, subject: string) => readonly Accepted[],
   account: string,
   subject: string,
   visited: Set<string>,
 ): string | null {
   if (visited.size >= MAX_DEPTH) return TOO_DEEP;
-  for (const item of importsOf(account)) {
+  for (const item of importsOf(account, subject)) {
     if (!textsCollide(subject, item.remote)) continue;
     if (visited.has(item.account)) return CYCLE;
     visited.add(account);

@@ -1,5 +1,5 @@
 /** Checks the declared streams and buckets against each other and against the accounts. */
-import { textsCollide } from "../../core/index.ts";
+import { PatternIndex, textsCollide } from "../../core/index.ts";
 import { quote } from "../language/value.ts";
 import type { Options } from "../options.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
@@ -34,19 +34,21 @@ function entriesOf({ streams = [], buckets = [] }: Options["jetstream"]): Entry[
 /** `system` is the name of the system account. */
 export function declarationFault(options: Options, system: string): string | null {
   if (!options.jetstream.enabled) return null;
-  const byAccount = new Map<string, Entry[]>();
+  const byAccount = new Map<string, { keys: Set<string>; index: PatternIndex<Entry> }>();
   for (const entry of entriesOf(options.jetstream)) {
     const { title, account, key, subjects } = entry;
-    const earlier = byAccount.get(account) ?? [];
-    const fault = earlier.length === 0 ? accountFault(options, account, system) : null;
+    const earlier = byAccount.get(account) ?? { keys: new Set(), index: new PatternIndex() };
+    const fault = earlier.keys.size === 0 ? accountFault(options, account, system) : null;
     if (fault !== null) return `${title} is declared in the account ${quote(account)}, ${fault}`;
-    for (const other of earlier) {
-      if (other.key === key)
-        return `${title} is declared twice: names must differ in more than their letter case`;
+    if (earlier.keys.has(key))
+      return `${title} is declared twice: names must differ in more than their letter case`;
+    for (const other of earlier.index.overlapping(subjects)) {
       if (subjects.some((own) => other.subjects.some((one) => textsCollide(own, one))))
         return `the subjects of ${other.title} and of ${title} overlap`;
     }
-    byAccount.set(account, [...earlier, entry]);
+    earlier.keys.add(key);
+    earlier.index.set(entry, subjects);
+    byAccount.set(account, earlier);
   }
   return null;
 }

@@ -8,6 +8,7 @@ import type { SharingHost } from "./host.ts";
 import { KIND_INTERNAL } from "../model/link/kinds.ts";
 import type { Subscription } from "../model/link/link.ts";
 import { effort } from "../contract/effort.ts";
+import { itemsNear } from "../subject/pattern-index.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { type Account, type SubscriptionObserver } from "../model/account/account.ts";
 import { type AccountSpec, emptySpec } from "../model/account/account-spec.ts";
@@ -141,8 +142,9 @@ class AccountImports implements SubscriptionObserver {
     let shadows: Shadow[] | null = null;
     let { bytes } = sub;
     const tokens = sub.subject.split(".");
-    effort.steps += this.#streams.length;
-    for (const stream of this.#streams) {
+    const streams = itemsNear(this.#streams, sub.subject);
+    effort.steps += streams.length;
+    for (const stream of streams) {
       const subject = stream.shadowSubject(tokens);
       if (subject === null) continue;
       shadows ??= [];
@@ -181,6 +183,7 @@ class AccountImports implements SubscriptionObserver {
  */
 export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[]): void {
   const stale = new Set<Account>();
+  const exporters = new Set<string>();
   for (const spec of specs) {
     const account = engine.accounts.of(spec.name);
     account.label = spec.label;
@@ -188,7 +191,7 @@ export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[
     if (offers) {
       account.exports = spec.exports;
       exchangeLatencyReports(engine, account);
-      for (const other of importersOf(engine, spec.name)) stale.add(other);
+      exporters.add(spec.name);
     }
     if (JSON.stringify(spec.imports) !== JSON.stringify(account.spec?.imports ?? []))
       stale.add(account);
@@ -199,6 +202,7 @@ export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[
     account.msgTrace = spec.msgTrace;
     account.spec = spec;
   }
+  for (const account of importersOf(engine, exporters)) stale.add(account);
   for (const account of stale) replaceImports(engine, account);
 }
 
@@ -217,8 +221,9 @@ function replaceImports(engine: SharingHost, account: Account): void {
   imports.define(account.spec ?? emptySpec(account.name));
 }
 
-function importersOf(engine: SharingHost, exporter: string): Account[] {
+function importersOf(engine: SharingHost, exporters: ReadonlySet<string>): Account[] {
+  if (exporters.size === 0) return [];
   return [...engine.accounts.values()].filter(
-    (account) => account.spec?.imports.some((item) => item.account === exporter) === true,
+    (account) => account.spec?.imports.some((item) => exporters.has(item.account)) === true,
   );
 }

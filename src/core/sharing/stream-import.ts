@@ -143,6 +143,11 @@ export class StreamImport {
       subject === to ? null : new RewriteCache(engine.accounts.hashKey, exporter.caches, rewrite);
   }
 
+  /** The pattern in the importing account. */
+  get subject(): string {
+    return this.#pattern.join(".");
+  }
+
   stop(): void {
     this.#rewrite?.clear();
   }

@@ -28,9 +28,13 @@ const NODE_BYTES = 128;
 /** V8 makes a substring of this length or more a view that keeps the whole parent in memory. */
 const MIN_VIEW_LENGTH = 13;
 
-/** An upper estimate of the trie memory for a subject: one node per token, plus the text. */
+/** The trie memory for a subscription. A literal subject needs none. */
 export function nodeBytes(subject: Latin1): number {
-  if (!hasWildcard(subject)) return 0;
+  return hasWildcard(subject) ? trieBytes(subject) : 0;
+}
+
+/** An upper estimate of the memory for a subject in the trie: one node per token, plus the text. */
+export function trieBytes(subject: Latin1): number {
   let bytes = subject.length;
   for (let at = 0; at >= 0; at = subject.indexOf(".", at + 1)) bytes += NODE_BYTES;
   return bytes;
@@ -181,6 +185,7 @@ export class Sublist<T> {
   /** The values by literal subject. A single value is stored directly, without a bucket. */
   readonly #literals = new TextMap<T | Values<T>>();
   readonly #numberOf: (value: T) => number;
+  readonly #isInTrie: (subject: Latin1) => boolean;
   #root = new TrieNode<T>();
   #count = 0;
   #lastStamp = 0;
@@ -191,9 +196,13 @@ export class Sublist<T> {
   /** Walks of the trie, i.e. misses of the cache above. */
   matches = 0;
 
-  /** `numberOf` must return a unique number for each value. */
-  constructor(numberOf: (value: T) => number = Number) {
+  /**
+   * `numberOf` must return a unique number for each value. `isInTrie` must accept all patterns. It
+   * may accept literal subjects too, which `collides` and `overlapping` then find.
+   */
+  constructor(numberOf: (value: T) => number = Number, isInTrie = hasWildcard) {
     this.#numberOf = numberOf;
+    this.#isInTrie = isInTrie;
   }
 
   get count(): number {
@@ -212,7 +221,7 @@ export class Sublist<T> {
   }
 
   #put(subject: Latin1, value: T): void {
-    if (hasWildcard(subject)) {
+    if (this.#isInTrie(subject)) {
       let node = this.#root;
       for (const token of subject.split(".")) node = node.grow(token);
       node.add(value);
@@ -271,7 +280,7 @@ export class Sublist<T> {
   bucket(subject: Latin1): Bucket<T> | null {
     const literal = this.#literals.get(subject);
     if (literal !== undefined) return literal instanceof Values ? literal : this.#alone(literal);
-    return hasWildcard(subject) ? (this.#path(subject.split(".")).at(-1) ?? null) : null;
+    return this.#isInTrie(subject) ? (this.#path(subject.split(".")).at(-1) ?? null) : null;
   }
 
   /** The nodes from the root to this pattern's node, or an empty list if it has none. */

@@ -1,5 +1,5 @@
 /** JetStream of one account: its streams, limits and usage. */
-import { messageOf, rfc3339, some, stackOf, type Task } from "../../core/index.ts";
+import { messageOf, PatternIndex, rfc3339, some, stackOf, type Task } from "../../core/index.ts";
 import { AccountContext, type ServerContext } from "../base/context.ts";
 import { apiError } from "../base/errors.ts";
 import type { Closable } from "../base/host.ts";
@@ -20,6 +20,7 @@ export interface AccountServer extends ServerContext {
 
 export class JetStreamAccount extends AccountContext<AccountServer> implements StreamOwner {
   readonly streams = new Map<string, Stream>();
+  readonly bySubject = new PatternIndex<Stream>();
   readonly offline = new OfflineAssets();
   /** Why the account's folder could not be listed, or null. Any stream may then exist. */
   unlisted: string | null = null;
@@ -77,6 +78,12 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }
 
+  /** At least the streams with a subject that overlaps one of these. */
+  streamsNear(subjects: readonly string[]): Stream[] {
+    // A stream leaves `streams` when it starts to shut down, and the index when it has finished.
+    return this.bySubject.overlapping(subjects).filter((one) => this.streams.get(one.name) === one);
+  }
+
   /** Whether a subject of the config collides with one of another stream, when the task ends. */
   *overlapsOtherStream({ name, subjects }: StreamConfig): Task<boolean> {
     const overlaps = yield* overlapTest(subjects);
@@ -84,7 +91,7 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     // A stream may be updated or restored meanwhile.
     while (version !== this.configVersion) {
       version = this.configVersion;
-      if (yield* some(this.#subjectsExcept(name), overlaps)) return true;
+      if (yield* some(this.#subjectsNear(subjects, name), overlaps)) return true;
     }
     return false;
   }
@@ -147,8 +154,8 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     this.offline.clear();
   }
 
-  *#subjectsExcept(name: string): Generator<string> {
-    for (const { config } of this.streams.values())
-      if (config.name !== name) yield* config.subjects;
+  *#subjectsNear(subjects: readonly string[], except: string): Generator<string> {
+    for (const { config } of this.streamsNear(subjects))
+      if (config.name !== except) yield* config.subjects;
   }
 }

@@ -195,11 +195,13 @@ function countMember(store: MessageStore, subject: Latin1): string {
   return `${writeJson(latin1ToUtf8(subject))}:${count}`;
 }
 
-function matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
-  call.account().checkIsListed();
+function* matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
+  const account = call.account();
+  account.checkIsListed();
+  if (subject === "") return [...account.streams.values()];
   const collides = (own: string): boolean => textsCollide(own, subject);
-  return gather(call.account().streams.values(), (stream) =>
-    subject === "" || stream.config.subjects.some(collides) ? stream : undefined,
+  return yield* gather(account.streamsNear([subject]), (stream) =>
+    stream.config.subjects.some(collides) ? stream : undefined,
   );
 }
 

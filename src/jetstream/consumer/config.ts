@@ -1,5 +1,5 @@
 /** The members of a consumer's configuration, in the order of the wire. */
-import { heapBytes, type Latin1, nodeBytes, utf8ToLatin1, writeJson } from "../../core/index.ts";
+import { heapBytes, indexBytes, type Latin1, utf8ToLatin1, writeJson } from "../../core/index.ts";
 import {
   bool,
   type Decoded,
@@ -18,7 +18,6 @@ import {
 import { NANOS_PER_MILLI } from "../base/constants.ts";
 import { metadataMemory, storedMetadata } from "../base/names.ts";
 import { parseTime, ZERO_TIME } from "../base/time.ts";
-import { indexedPatterns } from "../stream/consumer-set.ts";
 
 const CONSUMER_BYTES = 6 * 1024;
 const FILTER_BYTES = 192;
@@ -96,9 +95,8 @@ export function samplePercent({ sample_freq }: ConsumerConfig): number {
 /** An estimate of the memory that an idle consumer takes. */
 export function consumerMemory(config: ConsumerConfig): number {
   const filters = filtersOf(config);
-  const nodes = indexedPatterns(filters).reduce((sum, pattern) => sum + nodeBytes(pattern), 0);
   const texts = 2 * heapBytes(config, true) + metadataMemory(config.metadata);
-  return CONSUMER_BYTES + FILTER_BYTES * filters.length + nodes + texts;
+  return CONSUMER_BYTES + FILTER_BYTES * filters.length + indexBytes(filters) + texts;
 }
 
 /** A consumer from nats-server 2.9 or 2.10 lacks the API level in its metadata. */

@@ -8,6 +8,7 @@ import { requireMemory } from "../base/memory.ts";
 import { byteLength } from "../base/names.ts";
 import type { Work } from "../base/worker.ts";
 import type { ConsumerStore } from "../store/index.ts";
+import type { StreamConsumer } from "../stream/attachments.ts";
 import { overlapTest } from "../stream/overlap-index.ts";
 import type { Stream } from "../stream/stream.ts";
 import { checkConfig, checkUpdate } from "./checks.ts";
@@ -177,16 +178,18 @@ function maxConsumers({ config, account, options }: Stream): number {
 /** On a work queue, no subject may match two consumers. */
 function* checkPartition(stream: Stream, config: ConsumerConfig, self: Consumer | null): Task {
   if (stream.config.retention !== "workqueue") return;
-  const others = consumersOf(stream).filter((other) => other !== self && !other.isInternal);
-  if (others.length === 0) return;
+  const count = stream.consumers.size - stream.internalConsumerCount;
+  if (count === (self?.isInternal === false ? 1 : 0)) return;
   const own = filtersOf(config);
   if (own.length === 0) throw apiError("consumerWQMultipleUnfiltered");
   const overlaps = yield* overlapTest(own);
+  const others = stream.consumersNear(own).filter((other) => other !== self && !other.isInternal);
   if (yield* some(patternsOf(others), overlaps)) throw apiError("consumerWQConsumerNotUnique");
 }
 
-function* patternsOf(consumers: readonly Consumer[]): Generator<string> {
-  for (const { cursor } of consumers) yield* cursor.filter?.patterns ?? [">"];
+function* patternsOf(consumers: readonly StreamConsumer[]): Generator<string> {
+  for (const one of consumers)
+    if (one instanceof Consumer) yield* one.cursor.filter?.patterns ?? [">"];
 }
 
 function start(

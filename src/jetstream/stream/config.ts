@@ -1,5 +1,5 @@
 /** The members of a stream's configuration, in the order of the wire. */
-import { heapBytes, type Latin1, nodeBytes, writeJson } from "../../core/index.ts";
+import { heapBytes, indexBytes, type Latin1, nodeBytes, writeJson } from "../../core/index.ts";
 import {
   bool,
   type Decoded,
@@ -107,7 +107,8 @@ export function inputCount({ subjects, mirror, sources }: StreamConfig): number 
 export function streamMemory(config: StreamConfig): number {
   const nodes = config.subjects.reduce((sum, subject) => sum + nodeBytes(subject as Latin1), 0);
   const parts = inputCount(config) * INPUT_BYTES + config.sources.length * SOURCE_BYTES;
-  return STREAM_BYTES + parts + nodes + 2 * heapBytes(config) + metadataMemory(config.metadata);
+  const texts = 2 * heapBytes(config) + metadataMemory(config.metadata);
+  return STREAM_BYTES + parts + nodes + indexBytes(config.subjects) + texts;
 }
 
 /** It ignores the API level in the metadata, which streams from nats-server 2.9 and 2.10 lack. */

@@ -10,7 +10,7 @@ import {
   type LoadedAccount,
 } from "../../auth/index.ts";
 import { type Accepted, patternOf, serviceCycle } from "../../config/index.ts";
-import { hasWildcard, isTextSubset, type Millis } from "../../core/index.ts";
+import { hasWildcard, isTextSubset, itemsNear, type Millis } from "../../core/index.ts";
 import { isSystemOffer } from "./accounts.ts";
 
 type ImportView = AccountClaimsView["imports"][number];
@@ -97,7 +97,7 @@ function validUntil(
   isFromSystem: boolean,
 ): Millis | "always" | null {
   // If several exports cover the subject, an exact match wins, as in nats-server.
-  const candidates = from.view.exports.filter(
+  const candidates = itemsNear(from.view.exports, subject).filter(
     (each) => each.kind === kind && isTextSubset(subject, each.subject),
   );
   const named = candidates.find((each) => each.subject === subject) ?? candidates[0];

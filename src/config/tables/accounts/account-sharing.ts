@@ -51,28 +51,34 @@ export const imports: Kind<readonly ImportDefinition[]> = {
   ...listOf("Imports", readImport),
   read(node, reading, key) {
     const list = listOf("Imports", readImport).read(node, reading, key);
-    return list?.filter((item, i) => !repeatsImport(list.slice(0, i), item, node, reading));
+    const earlier = earlierServices(list ?? []);
+    return list?.filter((item, i) => {
+      const same = earlier.get(item);
+      if (same === undefined) return true;
+      const previous = `account ${quote(same.account)}, subject ${quote(same.subject)}`;
+      reading.error(
+        node.value.kind === "array" ? (node.value.items[i] ?? node) : node,
+        `Duplicate service import subject ${quote(item.to)}, previously used in import for ${previous}`,
+      );
+      return false;
+    });
   },
 };
 
-function repeatsImport(
-  earlier: readonly ImportDefinition[],
-  item: ImportDefinition,
-  node: ConfigNode,
-  reading: Reading,
-): boolean {
-  if (item.kind === "stream") return false;
-  const same = earlier.find(
-    (other): other is ServiceImportSpec =>
-      other.kind === "service" && other.to === item.to && other.account === item.account,
-  );
-  if (same === undefined) return false;
-  const previous = `account ${quote(same.account)}, subject ${quote(same.subject)}`;
-  reading.error(
-    node.value.kind === "array" ? (node.value.items[earlier.length] ?? node) : node,
-    `Duplicate service import subject ${quote(item.to)}, previously used in import for ${previous}`,
-  );
-  return true;
+/** For each service import that repeats an account and a local subject, the first that has them. */
+export function earlierServices(
+  list: readonly ImportDefinition[],
+): Map<ImportDefinition, ServiceImportSpec> {
+  const first = new Map<string, ServiceImportSpec>();
+  const earlier = new Map<ImportDefinition, ServiceImportSpec>();
+  for (const item of list) {
+    if (item.kind === "stream") continue;
+    const key = JSON.stringify([item.account, item.to]);
+    const same = first.get(key);
+    if (same === undefined) first.set(key, item);
+    else earlier.set(item, same);
+  }
+  return earlier;
 }
 
 /** The members of an export, collected before it is known to be a stream or a service. */

@@ -1,5 +1,6 @@
 /** An account's service exports, and the lookup of the export that an import uses. */
 import type { Millis } from "../../contract/contract.ts";
+import { itemsNear } from "../../subject/pattern-index.ts";
 import { isTextSubset } from "../../subject/subject.ts";
 
 export type ResponseType = "singleton" | "stream" | "chunked";
@@ -28,8 +29,9 @@ export function coveringExport(
   exports: readonly ServiceExportSpec[],
   subject: string,
 ): ServiceExportSpec {
-  const exact = exports.findLast((item) => item.subject === subject);
-  const found = exact ?? exports.find((item) => isTextSubset(subject, item.subject));
+  const near = itemsNear(exports, subject);
+  const exact = near.findLast((item) => item.subject === subject);
+  const found = exact ?? near.find((item) => isTextSubset(subject, item.subject));
   return (
     found ?? {
       subject,
