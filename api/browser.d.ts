@@ -362,13 +362,14 @@ interface LeafnodesSpoolInput {
     readonly maxBytes?: number | string | undefined;
     /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
     readonly maxMsgs?: number | undefined;
-    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+    /** Older messages are discarded. 0 means no limit. Default: `0s`. */
     readonly maxAge?: number | string | undefined;
     /** Which messages a full spool discards. Default: `old`. */
     readonly discard?: "old" | "new" | undefined;
     /**
-     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
-     * `2m0s`.
+     * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
+     * once a message has waited for 5 s; `always` after each write; or only at this interval.
+     * Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */

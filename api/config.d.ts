@@ -522,7 +522,8 @@ interface JetStreamOptions {
     readonly maxFileStore: number | null;
     /** "" for none. */
     readonly domain: string;
-    readonly syncInterval: Millis | "always";
+    /** Null if it is not set. */
+    readonly syncInterval: Millis | "always" | null;
     readonly strict: boolean;
     readonly key: string;
     readonly prevKey: string;
@@ -664,7 +665,7 @@ interface SpoolOptions {
     readonly maxMsgs: number;
     readonly maxAge: Millis;
     readonly discard: "old" | "new";
-    readonly sync: Millis | "always";
+    readonly sync: Millis | "auto" | "always";
     /** Messages per second. */
     readonly rate: number;
     readonly noInterest: Millis | "keep" | "drop";
@@ -1123,8 +1124,8 @@ interface UiOptions {
     readonly token: string | null;
     readonly maxPages: number;
     readonly keepHistory: boolean;
-    /** A boolean: whether NATS users may log in to see messages. */
-    readonly messages?: any;
+    /** Whether NATS users may log in to see messages. */
+    readonly messages: boolean;
     readonly hosts: readonly string[];
 }
 
@@ -1175,7 +1176,7 @@ declare function formatProblem(problem: ConfigProblem): string;
 declare function placeText(place: Place | null): string;
 
 type ConfigValue = 
-/** `padded` is the text with the Unicode spaces beside it, as nats-server and 0.1.0 read it. */
+/** `padded` is the text with the Unicode spaces beside it, as nats-server reads it. */
 {
     readonly kind: "string";
     readonly text: string;

@@ -50,7 +50,7 @@ interface StreamDevice {
     readonly unclean_stops?: number | undefined;
     /** The serial of the configuration from the office: 0 at first, and absent without `config_keys`. */
     readonly config?: number | undefined;
-    /** Identifies that configuration's text. Absent below Frond 0.7.0. */
+    /** Identifies that configuration's text. */
     readonly config_hash?: string | undefined;
     /** The hub address that the device's link uses. */
     readonly hub_url?: string | undefined;
@@ -228,7 +228,7 @@ interface RequestOptions {
     readonly attempts?: number | undefined;
     /** Milliseconds that a program has for its answer. The default is 10 minutes. */
     readonly answerTimeout?: number | undefined;
-    /** The request is done once a subscriber has it, and `attempts` defaults to 1. Devices need 0.7.0. */
+    /** The request is done once a subscriber has it, and `attempts` defaults to 1. */
     readonly noAnswer?: boolean | undefined;
     /** Called with the ID before anything is sent. */
     readonly onStart?: ((id: string) => void) | undefined;

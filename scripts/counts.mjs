@@ -23,8 +23,6 @@ const SIMULATIONS = {
   "generated-mirrors": "mirrors/main.js",
   "idle-sources": "mirrors/idle.js",
 };
-/** Earlier releases lack a part of the harness that the simulations use. */
-const FIRST_WITH_HARNESS = "0.10.0";
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { before: { type: "string" }, after: { type: "string" }, rounds: { type: "string" } },
@@ -36,10 +34,6 @@ const { values, positionals } = parseArgs({
  */
 function simulate(name, program, before, after) {
   console.log(`${name}, ${before.version} to ${after.version}`);
-  if ([before, after].some(({ version }) => order.compare(version, FIRST_WITH_HARNESS) < 0)) {
-    console.log(`  not run: both builds must be ${FIRST_WITH_HARNESS} or later`);
-    return true;
-  }
   const args = [join(checkout, "dist/test/counts", program), before.root, after.root];
   return spawnSync(process.execPath, args, { stdio: "inherit" }).status === 0;
 }

@@ -4,7 +4,7 @@
 # This file is for your own jobs. Frond's package has the others, and each update replaces those.
 
 # The previous version's updater runs until an update is confirmed, and whenever the package has no working one.
-# With neither, as with npm or a package up to 0.9.0, the spare copy at the end of this file runs.
+# With neither, as with npm, the spare copy at the end of this file runs.
 updater=/usr/lib/frond/updater/main.sh
 fallback=/var/lib/frond-fallback/main.sh
 if [ -e $fallback ] && [ -e /var/lib/frond-update/frond.deb ]; then
@@ -420,15 +420,13 @@ esac
 #|  passes "$1" probe
 #|}
 #|find_fault() {
-#|  successor=$packaged
-#|  [ -e $packaged ] || [ -e /usr/lib/frond/maintenance.sh ] || successor=$fallback
-#|  if [ $successor = $packaged ] && ! passes $packaged check; then
+#|  if ! passes $packaged check; then
 #|    echo "has a broken updater"
 #|  elif ! await_link >&2; then
 #|    echo "has no link to the hub"
 #|  elif [ -s $saved/links ] && [ -s $saved/unopened ] && [ "$(unopened_stores)" -gt "$(cat $saved/unopened)" ]; then
 #|    echo "cannot open a spool or command queue"
-#|  elif [ -e $saved/probed ] && ! await_answer $successor; then
+#|  elif [ -e $saved/probed ] && ! await_answer $packaged; then
 #|    echo "does not answer maintenance requests"
 #|  fi
 #|}

@@ -49,16 +49,6 @@ const maintenance = () => [
     body,
     mode: name === "main.sh" ? 0o755 : 0o644,
   })),
-  {
-    path: "usr/lib/frond/maintenance.sh",
-    body: read("../../examples/fleet/maintenance.sh"),
-    mode: 0o755,
-  },
-  {
-    path: "usr/lib/frond/replace-old-script",
-    body: read("debian/replace-old-script"),
-    mode: 0o755,
-  },
   { path: NEEDRESTART_CONFIG, body: read("debian/needrestart.conf") },
 ];
 

@@ -641,10 +641,10 @@ export interface JetstreamInput {
   /** The name by which other servers reach this JetStream. */
   readonly domain?: string | undefined;
   /**
-   * How often files are synced to disk; `always` syncs before each acknowledgement. Default:
-   * `2m0s`.
+   * How often files are synced to disk; `always` syncs each write. Without it, a stream syncs
+   * before it acknowledges or delivers a message, and else every 2 minutes.
    */
-  readonly syncInterval?: number | string | undefined;
+  readonly syncInterval?: number | string | null | undefined;
   /** Refuse API requests with unknown JSON members. Default: `true`. */
   readonly strict?: boolean | undefined;
   /** Encrypts stored data with this secret. */
@@ -1058,8 +1058,9 @@ export interface LeafnodesSpoolsInput {
   /** Which messages a full spool discards. Default: `old`. */
   readonly discard?: "old" | "new" | undefined;
   /**
-   * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
-   * `2m0s`.
+   * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
+   * once a message has waited for 5 s; `always` after each write; or only at this interval.
+   * Default: `auto`.
    */
   readonly sync?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -1310,13 +1311,14 @@ export interface LeafnodesSpoolInput {
   readonly maxBytes?: number | string | undefined;
   /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
   readonly maxMsgs?: number | undefined;
-  /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+  /** Older messages are discarded. 0 means no limit. Default: `0s`. */
   readonly maxAge?: number | string | undefined;
   /** Which messages a full spool discards. Default: `old`. */
   readonly discard?: "old" | "new" | undefined;
   /**
-   * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
-   * `2m0s`.
+   * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
+   * once a message has waited for 5 s; `always` after each write; or only at this interval.
+   * Default: `auto`.
    */
   readonly sync?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */

@@ -13,7 +13,6 @@ export interface LinkzReport {
   readonly down: number;
   readonly remotes: readonly RemoteEntry[];
   readonly accepted: readonly AcceptedEntry[];
-  /** Both are absent in the reports of Frond 0.1. */
   readonly devices?: DeviceCounts;
   readonly offline?: readonly DeviceEntry[];
   /** A hub's spools, also those for leaf nodes that are not connected (`link_id` is null). */
@@ -63,7 +62,7 @@ export interface RemoteEntry extends EntryBase {
   readonly required: boolean;
   readonly url: string;
   readonly last_error?: string;
-  /** The stable code of `last_error`, and its sentence. Both are absent before Frond 0.3. */
+  /** The stable code of `last_error`, and its sentence. */
   readonly last_cause?: string;
   readonly last_error_text?: string;
   readonly last_error_at?: string;

@@ -14,13 +14,13 @@ import { ensureConfigKey } from "../../src/office/setup/signing.ts";
 import { managedOf } from "../../src/server/node/fleet/config-rules.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 
-const OLD: DeviceFacts = {
+const NEW: DeviceFacts = {
   state: "online",
-  version: "0.6.0",
+  version: "1.1.0",
   config: 2,
+  config_hash: "ours",
   status_time: "2030-01-02",
 };
-const NEW: DeviceFacts = { ...OLD, version: "0.7.0", config_hash: "ours" };
 const BEHIND = { ...NEW, config: 1 };
 const tried = (
   state: Attempt["state"],
@@ -32,21 +32,12 @@ const STEPS: readonly (readonly [string, DeviceFacts, Attempt[], step: string, f
   [
     ["has an older serial", BEHIND, [], "send config-2"],
     ["has never connected", { state: "offline" }, [], "send config-2"],
-    ["has no config_keys", { ...OLD, config: undefined }, [], "fail"],
+    ["has no config_keys", { ...NEW, config: undefined }, [], "fail"],
     ["has a higher serial", { ...NEW, config: 3 }, [], "fail"],
     ["runs this text", NEW, [], "done"],
     ["runs another text", { ...NEW, config_hash: "theirs" }, tried("done"), "conflict"],
     ["got this text with other files", NEW, tried("done", "other"), "send config-2-2", "conflict"],
-    ["of 0.6.0 has taken this change", OLD, tried("done", "forced"), "done"],
-    ["of 0.6.0 has taken another", OLD, tried("done", "other"), "send config-2-2", "conflict"],
-    [
-      "of 0.6.0 sleeps with another",
-      { ...OLD, state: "offline" },
-      tried("done", "other"),
-      "conflict",
-    ],
-    ["of 0.6.0 has the serial from an archive", OLD, [], "send config-2"],
-    ["of 0.6.0 sleeps with that serial", { ...OLD, state: "offline" }, [], "assumed"],
+    ["sleeps with other files", { ...NEW, state: "offline" }, tried("done", "other"), "conflict"],
     ["waits for this change", BEHIND, tried("waiting"), "await config-2", "send config-2-2"],
     ["waits for the forced change", BEHIND, tried("waiting", "forced"), "await config-2"],
     ["waits for another copy's change", BEHIND, tried("waiting", "other"), "conflict"],
@@ -57,7 +48,7 @@ const STEPS: readonly (readonly [string, DeviceFacts, Attempt[], step: string, f
   ];
 
 for (const [name, device, attempts, step, forced = step] of STEPS)
-  test(`a device that ${name}: ${step}`.replace("that of 0.6.0", "with 0.6.0 that"), () => {
+  test(`a device that ${name}: ${step}`, () => {
     const steps = [false, true].map((force) =>
       stepFor(device, attempts, { serial: 2, hash: "ours", force }),
     );

@@ -105,7 +105,7 @@ test("a reload may change the entries, and a file for nats-server may not have t
   throws(() => loadNatsServerConfig(memoryHost({ a: text }), "a"), /Frond's option "streams"/);
 });
 
-test("a variable may have the name of streams, buckets or listeners, as in 0.11.0", () => {
+test("a variable may have the name of streams, buckets or listeners, as in nats-server", () => {
   const { jetstream, mqtt } = load(`
     ALL: [{ name: LOG, subjects: ["log.>"] }]
     jetstream { BUCKETS: 2GB, max_file_store: $BUCKETS, STREAMS: edge, domain: $STREAMS, streams: $ALL }

@@ -1,4 +1,4 @@
-/** A running fleet with the signing key of Frond 0.3 moves over to requests, as upgrading.md says. */
+/** A running fleet whose signing key lacks the permission for results gets it, as troubleshooting.md says. */
 import { deepEqual, equal } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

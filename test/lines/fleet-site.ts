@@ -36,7 +36,7 @@ export interface FleetSiteOptions extends LineOptions {
   readonly fleet?: string;
   /** The device's login may use all subjects. */
   readonly isUnrestricted?: boolean;
-  /** The device's login may not publish results, as in a fleet of version 0.3.0. */
+  /** The device's login may not publish results. */
   readonly deniesResults?: boolean;
   readonly deniesStatus?: boolean;
   /** Further lines of the hub's file, and of its account. */

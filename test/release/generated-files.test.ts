@@ -1,14 +1,18 @@
-/** A fleet without fronts gets the files of 0.12.0. `generatedBy` with that release's build has made the record. */
+/** A snapshot of the files that `frond fleet create` writes, because each change makes users install or push them. */
 import { deepEqual } from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { generatedBy } from "./generated-files.ts";
 import { RECORDS, ROOT } from "./releases.ts";
 
-const recorded = JSON.parse(readFileSync(join(RECORDS, "0.12.0/generated-files.json"), "utf8"));
+const FILE = join(RECORDS, "generated-files.json");
 
-for (const [hosts, hashes] of Object.entries(recorded))
-  test(`--hub ${hosts} generates the same bytes as with 0.12.0`, async () => {
-    deepEqual(await generatedBy(ROOT, hosts), hashes);
-  });
+test("a fleet's generated files match their snapshot, which UPDATE_SNAPSHOTS=1 rewrites", async () => {
+  const recorded = (): object => JSON.parse(readFileSync(FILE, "utf8"));
+  const present: Record<string, unknown> = {};
+  for (const hosts of Object.keys(recorded())) present[hosts] = await generatedBy(ROOT, hosts);
+  if (process.env["UPDATE_SNAPSHOTS"] === "1")
+    writeFileSync(FILE, `${JSON.stringify(present, null, 2)}\n`);
+  deepEqual(present, recorded());
+});

@@ -35,7 +35,7 @@ async function controlFile(): Promise<string> {
   return new TextDecoder().decode(entries.find(({ header }) => header.name === "./control")?.data);
 }
 
-test("the Debian package needs and recommends only what it did in 0.9.0", async () => {
+test("the Debian package needs and recommends only what it did in 1.1.0", async () => {
   const relations = [...(await controlFile()).matchAll(RELATION)].flatMap(([, field, list = ""]) =>
     list.split(",").map((relation) => `${field}: ${relation.trim()}`),
   );

@@ -1,6 +1,6 @@
 /**
- * Revokes and replaces devices of a fleet that the package of 0.10.0 has created, under a real systemd. The tests
- * share the machines and run in order. The devices keep 0.10.0, and the office is a user on the hub's machine.
+ * Revokes and replaces devices of a fleet that the package of 1.1.0 has created, under a real systemd. The tests
+ * share the machines and run in order. The devices keep 1.1.0, and the office is a user on the hub's machine.
  */
 import { equal, match } from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
 import {
-  asOffice,
   bootMachines,
   clone as successor,
   copy,
@@ -47,34 +46,24 @@ async function isAdmitted(machine: DebianMachine): Promise<boolean> {
   return code === 0;
 }
 
-/** The package of 0.10.0 is `/frond.deb`. */
+/** The package of 1.1.0 is `/frond.deb`. */
 const changeHubTo = (file: string): Promise<string> =>
   on(hub, `dpkg --force-confold --install ${file}; systemctl restart frond`);
 
-describe("a fleet of 0.10.0 under systemd", { skip: cannotBoot(), timeout: 2_400_000 }, () => {
+describe("a fleet of 1.1.0 under systemd", { skip: cannotBoot(), timeout: 2_400_000 }, () => {
   before(async () => {
     const script = join(ROOT, "scripts/released-package.mjs");
-    const { stdout } = await promisify(execFile)(process.execPath, [script, "0.10.0"]);
+    const { stdout } = await promisify(execFile)(process.execPath, [script, "1.1.0"]);
     await bootMachines(stdout.trim());
     copyFileSync(PACKAGE, join(hub.root, "new.deb"));
     await office("frond fleet create acme --hub hub.example.com");
     await installHub();
-    await office("frond fleet issue acme pump-1 spare");
+    await office("frond fleet issue acme pump-1");
     await installDevice(stolen);
+    await changeHubTo("/new.deb");
     await officeSees(LIST, /1 online/);
   });
   after(removeMachines);
-
-  test("an upgraded hub needs its archive until create --update has added the setting", async () => {
-    await changeHubTo("/new.deb");
-    const { code, out } = await hub.run(asOffice("frond fleet revoke acme spare"));
-    equal(code, 1, out);
-    match(out, /sudo frond fleet install hub.example.com.tar/);
-    await office(/frond fleet create .*--update/.exec(out)?.[0] ?? "false");
-    match(await installHub(), /Reloaded frond/);
-    await on(hub, `test ! -e ${SAVED}`);
-    await officeSees(LIST, /1 online/);
-  });
 
   test("the recipe locks the device out, also after a kill, and its successor sends readings", async () => {
     await office("mkdir backup; cp -a acme .local backup");

@@ -3,7 +3,6 @@
 import glob
 import os
 import signal
-import subprocess
 
 from aptkit import FROND, write
 from lib import eq, true
@@ -16,15 +15,8 @@ ANSWERING = FROND + 'case "$*" in *" request "*) echo use maintenance.report ;; 
 
 
 def offer(device, version, files):
-    """The package has the real scripts that replace an old maintenance.sh."""
-    source = device.checkout / "scripts/package/debian/replace-old-script"
-    own = {
-        "run/bin/frond": FROND,
-        "usr/lib/frond/maintenance.sh": (device.checkout / "examples/fleet/maintenance.sh").read_text(),
-        "DEBIAN/postinst": source.read_text(),
-    }
     write("/run/bin/sleep", "#!/bin/sh\n[ $1 != 20 ]\n", 0o755)
-    return device.offer("frond", "frond", version, {**own, **files})
+    return device.offer("frond", "frond", version, {"run/bin/frond": FROND, **files})
 
 
 def is_undone(device, fault, old=1):
@@ -40,14 +32,6 @@ def cut_after_installation(device):
     device.stop(job, signal.SIGKILL)
     device.shell("rm /etc/apt/apt.conf.d/pause /run/installed")
     device.boot()
-
-
-def becomes_old_device(device, more=""):
-    command = ["git", "show", "a4108408:examples/fleet/maintenance.sh"]
-    text = subprocess.run(command, cwd=device.checkout, check=True, capture_output=True, text=True).stdout + more
-    write(SCRIPT, text)
-    device.shell(f"rm -r /{UPDATER}")
-    return text
 
 
 def an_update_replaces_the_updater(device):
@@ -89,36 +73,6 @@ def a_broken_updater_from_another_installer_is_not_used(device):
     eq(device.request("update-frond"), updated(3, 4))
 
 
-def the_script_of_0_9_0_is_replaced_and_still_rolls_back(device):
-    old = becomes_old_device(device)
-    offer(device, 2, {"run/bin/frond": NO_LINK, f"{UPDATER}/main.sh": "exit 1\n"})
-    cut_after_installation(device)
-    eq(device.state("frond"), "1 installed")
-    true(open(SCRIPT).read() != old and not os.path.exists(f"/{UPDATER}"))
-    offer(device, 3, {})
-    eq(device.request("update-frond"), updated(1, 3))
-    offer(device, 4, {f"{UPDATER}/main.sh": ""})
-    is_undone(device, "has a broken updater", 3)
-
-
-def a_listener_that_the_old_script_has_started_uses_the_new_updater(device):
-    becomes_old_device(device)
-    offer(device, 2, {"run/bin/frond": FROND + 'echo "$*" >/run/arguments\n'})
-    cut_after_installation(device)
-    eq(device.state("frond"), "2 installed")
-    true(open("/run/arguments").read().endswith(f" sh {SCRIPT}\n"))
-
-
-def an_edited_script_stays(device):
-    old = becomes_old_device(device, "# edited\n")
-    offer(device, 2, {})
-    eq(device.request("update-frond"), updated(1, 2))
-    eq(open(SCRIPT).read(), old)
-    os.remove(SCRIPT)
-    device.shell("dpkg --install " + offer(device, 3, {}))
-    true(not os.path.exists(SCRIPT))
-
-
 def the_owners_jobs_run_and_survive_an_update(device):
     text = open(SCRIPT).read().replace("#   ", "").replace("systemctl restart", "echo").replace("/usr/local/s", "/run/")
     write(SCRIPT, text)
@@ -136,8 +90,5 @@ main(
     a_broken_updater_or_program_is_undone_after_a_reboot,
     a_program_that_links_but_cannot_answer_is_undone,
     a_broken_updater_from_another_installer_is_not_used,
-    the_script_of_0_9_0_is_replaced_and_still_rolls_back,
-    a_listener_that_the_old_script_has_started_uses_the_new_updater,
-    an_edited_script_stays,
     the_owners_jobs_run_and_survive_an_update,
 )

@@ -1,4 +1,4 @@
-"""Installations that the script of 0.9.0 has served still work: with maintenance.sh alone, and with unusual sources."""
+"""Unusual installations get their updates: with maintenance.sh alone, and with unusual sources."""
 
 import os
 import shutil
@@ -16,14 +16,6 @@ RECORDING = (
 )
 
 
-def offer_old(device, version, files):
-    """A package without an updater, as up to 0.9.0."""
-    checkout, device.checkout = device.checkout, device.checkout / "docs"
-    file = device.offer("frond", "frond", version, {"run/bin/frond": RECORDING, **files})
-    device.checkout = checkout
-    return file
-
-
 def the_script_alone_serves_a_frond_without_a_package(device):
     device.shell("dpkg --purge frond; mount -o remount,ro /var/lib")
     write("/run/bin/frond", RECORDING, 0o755)
@@ -39,27 +31,6 @@ def the_script_alone_serves_a_frond_without_a_package(device):
     device.offer("system", "gauge", 2)
     eq((device.request("update")[0], device.state("gauge")), (0, "2 installed"))
     eq(device.request("update-frond"), (1, "frond was not installed from its Debian package, so apt cannot update it"))
-
-
-def the_script_alone_updates_an_old_package(device):
-    device.shell("dpkg --install " + offer_old(device, 2, {}))
-    true(not os.path.exists(UPDATER))
-    device.offer("frond", "frond", 3, {"run/bin/frond": RECORDING, f"{UPDATER[1:]}/main.sh": ""})
-    true("frond 3 has a broken updater: reinstalling 2" in device.request("update-frond")[1])
-    device.offer("frond", "frond", 4, {"run/bin/frond": RECORDING})
-    eq(device.request("update-frond"), updated(2, 4))
-
-
-def an_old_release_with_a_higher_number_is_accepted(device):
-    device.shell("dpkg --install " + device.offer("frond", "frond", 2, {"run/bin/frond": RECORDING}))
-    offer_old(device, 3, {"usr/lib/frond/maintenance.sh": ""})
-    true("frond 3 has a broken updater: reinstalling 2" in device.request("update-frond")[1])
-    offer_old(device, 4, {"run/bin/frond": FROND})
-    true("frond 4 does not answer maintenance requests" in device.request("update-frond")[1])
-    offer_old(device, 5, {})
-    eq(device.request("update-frond"), updated(2, 5))
-    device.offer("frond", "frond", 6, {"run/bin/frond": RECORDING})
-    eq(device.request("update-frond"), updated(5, 6))
 
 
 def the_units_login_does_not_fail_the_probe_after_a_reboot(device):
@@ -128,8 +99,6 @@ def arguments_do_not_reach_the_updater(device):
 
 main(
     the_script_alone_serves_a_frond_without_a_package,
-    the_script_alone_updates_an_old_package,
-    an_old_release_with_a_higher_number_is_accepted,
     the_units_login_does_not_fail_the_probe_after_a_reboot,
     a_restart_of_the_server_does_not_fail_the_probe,
     a_login_in_the_url_may_have_an_apostrophe,

@@ -116,16 +116,13 @@ await_answer() {
 
 # Prints why the installed version cannot stay, or nothing.
 find_fault() {
-  successor=$packaged
-  # A package up to 0.9.0 has neither of these, and leaves the jobs to the fallback.
-  [ -e $packaged ] || [ -e /usr/lib/frond/maintenance.sh ] || successor=$fallback
-  if [ $successor = $packaged ] && ! passes $packaged check; then
+  if ! passes $packaged check; then
     echo "has a broken updater"
   elif ! await_link >&2; then
     echo "has no link to the hub"
   elif [ -s $saved/links ] && [ -s $saved/unopened ] && [ "$(unopened_stores)" -gt "$(cat $saved/unopened)" ]; then
     echo "cannot open a spool or command queue"
-  elif [ -e $saved/probed ] && ! await_answer $successor; then
+  elif [ -e $saved/probed ] && ! await_answer $packaged; then
     echo "does not answer maintenance requests"
   fi
 }

@@ -85,7 +85,7 @@ function subjectUser<User>(
     debug(`Using ${what} for auth [${quoteText(text)}]`);
     return user;
   }
-  // This comes last, so that a certificate keeps the user that earlier releases gave it.
+  // This comes last in the documented order, which decides who logs in.
   const escaped = /\P{ASCII}/u.test(subject) ? byParts(decodeUtf8Escapes) : null;
   if (escaped === null) debug(`User in cert [${quoteText(goText)}], not found`);
   return escaped;

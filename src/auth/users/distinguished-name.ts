@@ -127,8 +127,8 @@ const GO_FORMAT: SubjectFormat = {
   attributes: (name) => name.toReversed().flat(),
 };
 
-/** Releases up to 0.7.0 matched only this format, so configurations may name users by it. */
-const RELEASED_FORMAT: SubjectFormat = {
+/** Frond's own format, which the manual puts first. */
+const FROND_FORMAT: SubjectFormat = {
   types: ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"],
   attributes: (name) => name.flat().toReversed(),
 };
@@ -140,8 +140,8 @@ interface SubjectName {
 }
 
 /**
- * The user names that an RFC 2253 subject matches literally, by precedence. Go's come last, so that
- * a certificate keeps the user that earlier releases gave it.
+ * The user names that an RFC 2253 subject matches literally, by precedence. The order is documented,
+ * and decides who logs in.
  */
 export function subjectNames(subject: string): SubjectName[] {
   const name = parseDistinguishedName(subject);
@@ -153,9 +153,7 @@ export function subjectNames(subject: string): SubjectName[] {
       components === "" ? [] : [{ text: `${text},${components}`, hasDomain: true }];
     return [...withDomain, { text, hasDomain: false }];
   };
-  return [...printed(RELEASED_FORMAT), plain, ...printed(GO_FORMAT)].filter(
-    ({ text }) => text !== "",
-  );
+  return [...printed(FROND_FORMAT), plain, ...printed(GO_FORMAT)].filter(({ text }) => text !== "");
 }
 
 /** The standard attributes of a subject, with those of one type joined by `+`. */

@@ -8,7 +8,7 @@
 import { redactedUrl } from "../../core/index.ts";
 
 export type ConfigValue =
-  /** `padded` is the text with the Unicode spaces beside it, as nats-server and 0.1.0 read it. */
+  /** `padded` is the text with the Unicode spaces beside it, as nats-server reads it. */
   | { readonly kind: "string"; readonly text: string; readonly padded?: string }
   /** `written` is the text of a number with a suffix, such as `2m`. */
   | { readonly kind: "integer"; readonly value: bigint; readonly written?: string }

@@ -66,7 +66,7 @@ export function paddingAdvice(text: string, padded: string, { key, name }: Setti
     };
   }
   return {
-    problem: `${space} beside the value of ${key} is ignored, unlike in nats-server and Frond 0.1.0`,
+    problem: `${space} beside the value of ${key} is ignored, unlike in nats-server`,
     fix: "remove that character, or put it in quotes if it belongs to the value",
   };
 }

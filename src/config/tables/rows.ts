@@ -26,7 +26,7 @@ export interface Kind<T> extends Labelled {
   readonly keepsZero?: true;
   /** Accepts an unquoted `1.5GB` or `0.5s`, which is a syntax error in nats-server. */
   readonly takesFractions?: true;
-  /** Earlier releases let a variable have the option's name, so a key that is used as one is no option. */
+  /** A file of nats-server may give a variable the option's name, so a key that is used as one is no option. */
   readonly yieldsToVariable?: true;
   /** Marks the value as a path, or these members of a block that has no table. */
   readonly paths?: PathUse | Readonly<Record<string, PathUse>>;

@@ -15,7 +15,7 @@ export const text: Kind<string> = {
 };
 
 /**
- * A folder with stored data. Release 0.1.0 made a no-break space beside the value part of the name,
+ * A folder with stored data. nats-server makes a no-break space beside the value part of the name,
  * so a folder of that name stays in use.
  */
 export const dataFolder: Kind<string> = {

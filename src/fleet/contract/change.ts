@@ -29,7 +29,7 @@ export interface Change {
   readonly config: string;
   /** The text of each file, by its name. */
   readonly files: Readonly<Record<string, string>>;
-  /** The device refuses it if it would stop all readings, or lock a program out. Version 0.6.0 ignores this. */
+  /** The device refuses it if it would stop all readings, or lock a program out. */
   readonly guard?: boolean;
 }
 

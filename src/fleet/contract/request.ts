@@ -4,7 +4,7 @@ import { type Millis, parseDuration } from "../../core/index.ts";
 export const REQUEST_HEADER = "Frond-Request";
 export const ATTEMPTS_HEADER = "Frond-Attempts";
 export const TIMEOUT_HEADER = "Frond-Timeout";
-/** With `true`, the request is done once a subscriber has it. Devices before 0.7.0 ignore it. */
+/** With `true`, the request is done once a subscriber has it. */
 export const NO_ANSWER_HEADER = "Frond-No-Answer";
 export const TTL_HEADER = "Nats-TTL";
 /** Repeats the TTL, because a stream with `subject_delete_marker_ttl` raises a short `Nats-TTL`. */

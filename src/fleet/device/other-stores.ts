@@ -15,7 +15,7 @@ export function noteGap(state: State, delivery: Delivery, subjects: readonly Lat
   if (!isContinued) state.consumer_seq = state.complete_after = state.taken_seq = 0;
   if (consumerSeq - count <= state.consumer_seq) return;
   state.complete_after = Math.max(state.complete_after, seq - 1);
-  // Version 0.3.0 has not recorded its deliveries.
+  // A queue that 0.3.0 wrote has not recorded its deliveries.
   if (isContinued && state.consumer_seq === 0) return;
   state.taken_seq = Math.max(state.taken_seq, seq - 1);
   state.taken_subjects = subjects.map(latin1ToUtf8);

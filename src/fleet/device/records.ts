@@ -10,7 +10,7 @@ import {
 import type { Content } from "./headers.ts";
 
 const FORMAT_VERSION = 1;
-/** A result has the layout of a command, so version 0.3.0 keeps it as one that it may not deliver. */
+/** A result has the layout of a command. */
 const [COMMAND, STATE, RESULT] = [1, 2, 3];
 
 export interface MessageRecord extends Content {

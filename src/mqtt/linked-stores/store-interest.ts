@@ -172,7 +172,7 @@ export class StoreInterest {
     if (leaf === null || stream.offlineConsumers.size > 0) return false;
     if (subs?.has(userSubjectOf(domain)) === true) return false;
     if (leaf.isSpoke) return !this.#hasOtherUser(stream, link);
-    // Without the marker, the spool of a leaf node before 0.2 would keep the unwanted copies.
+    // Without the marker, a leaf node's spool could keep the unwanted copies.
     const getsMarker = mayAnnounceTo(leaf, filteredSubjectOf(serverId));
     return leaf.remoteDomain !== domain && hasOwnStore(link) && getsMarker;
   }

@@ -100,7 +100,7 @@ export function headerValue(block: string, name: string): string {
 
 /**
  * When a message expires. The interval decides, because two servers' clocks need not agree. The
- * date is for Frond 0.1, which reads and writes no interval.
+ * date applies to a message without an interval.
  */
 export interface Expiry {
   /** The date by the clock of the publisher's server, or 0. */

@@ -74,7 +74,7 @@ export const loadsAnyConsumerLimit = ({ nc }: JetStreamApi, account: AccountInfo
     ? !/^2\.(9|10|11)\./.test(nc.info?.version ?? "")
     : (account.api?.level ?? 0) > 1;
 
-/** Frond 0.4.0 and earlier gave the stream a limit on consumers at every hub. */
+/** An older nats-server does not load a stream whose limit on consumers exceeds its account's. */
 export function consumerLimitProblems(
   api: JetStreamApi,
   account: AccountInfo | null,

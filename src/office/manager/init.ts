@@ -150,7 +150,7 @@ function requiredBytes(account: AccountInfo | null): number {
   return size;
 }
 
-/** Frond 0.4.0 created the stream without it. Reading then only takes more calls, so a refusal is ignored. */
+/** Without it, reading only takes more calls, so a refusal is ignored. */
 async function allowDirect({ api, report }: Setup, config: StreamConfig): Promise<StreamConfig> {
   if (config.allow_direct === true) return config;
   const info = await api.updateStream({ ...config, allow_direct: true }).catch(() => null);

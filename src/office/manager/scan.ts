@@ -35,7 +35,7 @@ const BATCH = 2000;
 const MIN_BATCH = 200;
 const [DIRECT_BYTES, BATCH_BYTES] = [2 ** 18, 16 * 2 ** 20];
 /**
- * For each direct batch, nats-server and Frond 0.7 count all later matches. A login that may create no consumer
+ * For each direct batch, nats-server counts all later matches. A login that may create no consumer
  * therefore gets batches of up to this many times the size, while each arrives within an eighth of the timeout.
  */
 const MAX_GROWTH = 16;

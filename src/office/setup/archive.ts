@@ -19,7 +19,6 @@ export const UNIT = "nats-server.service";
 export const READER_CREDS = "reader.creds";
 export const READER_URLS = "urls.txt";
 
-/** Releases before 0.7.0 know no reader, and ask for an upgrade when they see its version. */
 const versionOf = (kind: unknown): number => (kind === "reader" ? 2 : 1);
 const MAX_BYTES = 8 * 2 ** 20;
 const MANAGED_FILE = /^config\/\w[\w.-]{0,99}$/;

@@ -11,7 +11,6 @@ import { readHint, type Steps } from "../steps.ts";
 import type { PagedTable } from "./paged-table.ts";
 import type { TableShape } from "./table-file.ts";
 
-/** Releases up to 0.6 delete this file when they start, so it never outlives their changes. */
 export const CHECKPOINT_FILE = "index";
 export const CHECKPOINT_DRAFT = "index.tmp";
 const VERSION = 3;

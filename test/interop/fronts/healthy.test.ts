@@ -26,8 +26,8 @@ function released(version: string): Program {
   return { name: `frond ${version}`, command: [process.execPath, server], missing: "" };
 }
 
-test("with a front of 1.0.0, an edited hub.conf and a revocation", { skip }, async (t) => {
-  const former = released("1.0.0");
+test("with a front of 1.1.0, an edited hub.conf and a revocation", { skip }, async (t) => {
+  const former = released("1.1.0");
   const prepare = ({ site, members, fronts: [old] }: FrontedFleet): void => {
     ok(old);
     old.program = former;

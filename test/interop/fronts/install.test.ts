@@ -11,7 +11,6 @@ test("install says when a front's new archive needs a restart", async (t) => {
   const install = (): string => (site.run("frond fleet create acme"), front.install());
   site.run(site.createCommand([...MEMBERS, "--front", ...FRONTS].join(" ")));
   const generated = site.read("acme/front.conf");
-  // The fronts of 1.0.0 had no domain.
   site.edit("acme/front.conf", /^jetstream .*/m, "");
   install();
   await front.start();

@@ -117,19 +117,4 @@ describe("a request with noAnswer", { concurrency: true }, () => {
     const [row] = await manager.results("SLOW", { wait: true });
     deepEqual([row?.state, row?.answer, row?.late], ["done", "finished", undefined]);
   });
-
-  test("causes a warning for a device that is too old", async (t) => {
-    const nc = await (await fleetHub(t)).hub.connect();
-    const manager = new FleetManager(nc, { timeout: 60_000 });
-    await manager.init();
-    for (const [frond, noAnswer, count] of [
-      ["0.6.0", true, 1],
-      ["0.6.0", false, 0],
-      ["0.10.0", true, 0],
-    ] as const) {
-      const status = JSON.stringify({ version: 1, frond, store: { id: "a" } });
-      await nc.request("fleet.status.pump", status, { timeout: 60_000 });
-      equal((await manager.request("pump", "lamp", "", { noAnswer })).warnings.length, count);
-    }
-  });
 });

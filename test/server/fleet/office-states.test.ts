@@ -140,8 +140,7 @@ const STATES: Record<string, Record<string, Partial<Facts>>> = {
     "the device was forgotten": { ...GONE, consumer: undefined },
     "its consumer was replaced": { ...GONE, consumer: { ...after(0, 0), created: date(70) } },
     "the status cannot be read": { ...TAKEN, report: null },
-    "the device runs 0.3.0": { ...TAKEN, report: report(-50, {}) },
-    "the device was upgraded from 0.3.0 after taking it": {
+    "its stored record says that the device took it as a plain command": {
       ...TAKEN,
       request: { ...request, plain: true },
       report: report(20, { store: { seq: 10, complete_after: 10 } }),
@@ -235,7 +234,6 @@ const PROBLEMS: [string, string[], Partial<Parameters<typeof deviceRow>[1]>][] =
     ["queue_full", "other"],
     says({ problems: [{ code: "queue_full" }, { code: "constructor" }] }),
   ],
-  ["reports as 0.3.0 does", ["other"], says({ problem: "has a full spool" })],
   ["was not added", ["not_added"], { consumer: undefined, ...says(NOT_ADDED) }],
   [
     "was added since its status",

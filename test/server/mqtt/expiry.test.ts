@@ -99,7 +99,7 @@ test("messages with only a date, as Frond 0.1 sends and stores them, still expir
   ok(secondsOf(message) > 300 && secondsOf(message) <= 602);
 });
 
-test("a message still has the date that Frond 0.1 reads", async (t) => {
+test("a message has its date beside its interval", async (t) => {
   const server = await start(t, HUB);
   const backend = natsClient(t, server);
   await backend("SUB t 1\r\n");

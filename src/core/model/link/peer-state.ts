@@ -13,8 +13,8 @@ export abstract class PeerState {
   assumedCompression: CompressionMode = "not supported";
 
   /**
-   * The link only tests a login, as `install`, `doctor` and a pushed change do. Frond 0.1 reads its
-   * permissions that way. The ID tells, because a real server's name may end like this too.
+   * The link only tests a login, as `install`, `doctor` and a pushed change do.
+   * The ID tells, because a real server's name may end like this too.
    */
   get isCheck(): boolean {
     return this.remoteId.endsWith("-check");

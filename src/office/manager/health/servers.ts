@@ -6,7 +6,7 @@ export const ACCOUNT_PING = "$SYS.REQ.ACCOUNT.PING.STATZ";
 /** A server that is down must not hold up the list for a whole timeout. */
 const MAX_ANSWER_TIME = 3000;
 
-/** What a front adds to its answer. One of 1.0.0 adds nothing. */
+/** What a front adds to its answer. */
 export interface FrontReport {
   /** The earlier expiry of the certificates of its client port and its routes. */
   readonly tls_cert_not_after?: string;

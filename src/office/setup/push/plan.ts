@@ -17,8 +17,8 @@ export interface Target {
 }
 
 export type Step =
-  /** `assumed` is done as far as the serial shows, and `conflict` has other content under the same serial. */
-  | { readonly action: "done" | "assumed" }
+  | { readonly action: "done" }
+  /** `conflict`: the device has other content under the same serial. */
   | { readonly action: "fail" | "conflict"; readonly error: string }
   | { readonly action: "send" | "await"; readonly id: string };
 
@@ -48,13 +48,9 @@ export function stepFor(
   if (config === serial) {
     const done = attempts.findLast((one) => one?.state === "done")?.content ?? "unknown";
     if (hash !== undefined && hash !== target.hash) return conflict;
-    if (done === "guarded" || done === "forced") return { action: "done" };
-    if (done === "unknown" && (hash !== undefined || version === undefined))
-      return { action: "done" };
-    const isDisputed = done === "other" || attempts.some((one) => one?.state === "failed");
-    if (isDisputed && (target.force || device.state !== "online")) return conflict;
+    if (done !== "other") return { action: "done" };
+    if (target.force || device.state !== "online") return conflict;
     // Otherwise the device compares the content itself, and answers a repeat of its own with `done`.
-    if (serial === 0 || device.state !== "online") return { action: "assumed" };
   }
   for (let round = 1; ; round++) {
     const [attempt, id] = [attempts[round - 1], changeId(serial, round)];

@@ -74,7 +74,7 @@ export function newScope(
 }
 
 /**
- * Lets the devices of a fleet's signing key publish results, which a key from Frond 0.3 does not.
+ * Lets the devices of a fleet's signing key publish results.
  * Null if the key has that permission, or is not a fleet's.
  */
 export function withResults(scope: Claims): Claims | null {

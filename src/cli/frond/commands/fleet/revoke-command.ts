@@ -14,8 +14,8 @@ export function addRevokeCommand(fleet: Command): void {
       "after",
       `
 Without names, this sends the key store's revocations again.
-The exit code 0 means that the hub enforces the revocations and has stored them. With nats-server, an
-older Frond or a hub that does not answer, the command prints the remaining step and exits with 1.
+The exit code 0 means that the hub enforces the revocations and has stored them. With nats-server, or a
+hub that saves no revocations or does not answer, the command prints the remaining step and exits with 1.
 
 Example:
   frond fleet revoke acme pump-1`,

@@ -57,7 +57,7 @@ export function push(
     if (flags.json === true) return;
     const command = (...names: readonly string[]): string =>
       ["frond fleet push", ...[dir, ...names].map(shellWord)].join(" ");
-    // Version 0.6.0 reports other content under the same serial only in this way.
+    // The status has no hash of the pushed files, so only the device's answer reveals other ones.
     if (rows.some(({ answer }) => answer?.startsWith(`the device has serial ${serial},`) === true))
       printStep(
         `A device has other content under the serial ${serial}. To replace that, add --force.`,

@@ -50,7 +50,6 @@ export function init(to: Target, names: readonly string[], flags: InitOptions): 
     try {
       if (names.length > 0) await addAndPrint(fleet, names, {});
     } finally {
-      // This comes last, so that scripts find the other lines where 0.3.0 prints them.
       if (results !== undefined) outLine(streamLine(results));
       for (const warning of warnings) warn(warning);
     }
