@@ -110,6 +110,8 @@ export function startOrFail(start: (done: Completion) => void, done: Completion)
 export interface Disk {
   /** The data ends with the process, so checksums and syncs serve no purpose. */
   readonly isVolatile: boolean;
+  /** A sync costs less after an overwrite than after an append, as in a file system with a journal. */
+  readonly overwritesCheaply?: boolean;
   /** The path as it should appear in messages. */
   describe(path: string): string;
   /** The free space, or Infinity if it is unknown. */

@@ -26,6 +26,16 @@ export const PACK = 7;
 /** A record that was overwritten with zeros. */
 export const ERASED = 8;
 
+/**
+ * A filler is unused space: a COMMIT frame that completes no group, which every release skips. Its
+ * body is a zero, this version, and more zeros. It is longer than the body of any other COMMIT.
+ */
+export const FILLER_VERSION = 1;
+export const MIN_FILLER_BYTES = HEADER_BYTES + 12;
+
+export const isFiller = (kind: number, length: number): boolean =>
+  kind === COMMIT && HEADER_BYTES + length >= MIN_FILLER_BYTES;
+
 const MAGIC = latin1Bytes("FRONDLOG");
 const WORD = 2 ** 32;
 

@@ -12,6 +12,14 @@ import { seedsOf } from "../support/seeds.ts";
 
 const RUNS = 14;
 
+/** Leaves unused space at the end of the last segment. */
+function syncOften(store: MessageStore, host: VirtualHost): void {
+  for (let n = 0; n < 40; n++) {
+    put(store, "s.0", "x".repeat(60));
+    host.wait((done) => store.sync(done));
+  }
+}
+
 function change(store: MessageStore, host: VirtualHost, random: Random): void {
   const kind = random.below(100);
   // Erasing the only message of a subject changes the checkpoint in place.
@@ -25,6 +33,7 @@ function change(store: MessageStore, host: VirtualHost, random: Random): void {
     store.remove(seq, true);
   } else if (kind < 91)
     finish(store.purge({ filter: store.filter([`s.${random.below(3)}` as Latin1]) }));
+  else if (kind < 92) syncOften(store, host);
   else host.run(random.pick([0, 5, 1100]), random.between(1, 80));
 }
 
@@ -35,9 +44,11 @@ function runHistory(seed: number, Earlier: typeof StreamCatalog): number {
   const disk = new SimulatedDisk(host);
   let expected = new Map<number, Plain>();
   let rollbacks = 0;
+  // Only a segment of more than one block gets unused space.
+  const segmentBytes = random.pick([1500, 1500, 12_000]);
   for (let run = 0; run < RUNS; run++) {
     const Catalog = random.chance(0.3) ? Earlier : StreamCatalog;
-    const catalog = new Catalog({ host, disk, segmentBytes: 1500, tables: new TableCache(2000) });
+    const catalog = new Catalog({ host, disk, segmentBytes, tables: new TableCache(2000) });
     const store = catalog.recover("A")[0]?.store ?? catalog.create("A", "S", "file", "{}");
     const where = `seed ${seed}, run ${run}`;
     deepEqual([contents(store), store.lost, host.lines], [expected, null, []], where);

@@ -29,6 +29,7 @@ function contentOf(file: MemoryFile): Uint8Array {
 
 export class SimulatedDisk extends MemoryDisk {
   override readonly isVolatile = false;
+  readonly overwritesCheaply = true;
   /** Writes fail once the files together would exceed this size. */
   capacity = Infinity;
   /** The number of inodes. */

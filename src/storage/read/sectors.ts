@@ -36,6 +36,17 @@ export class SectorReader {
     return into.length;
   }
 
+  /** The end of the file's last sector that is unreadable or holds more than zeros. */
+  *endOfContent({ path, size }: Segment): Steps<number> {
+    for (let end = size; end > 0;) {
+      const sector = new Uint8Array(end % SECTOR_BYTES || SECTOR_BYTES);
+      const count = yield* this.#attempt(path, end - sector.length, sector);
+      if (typeof count !== "number" || sector.some((byte) => byte !== 0)) return end;
+      end -= sector.length;
+    }
+    return 0;
+  }
+
   /** False if the log has sectors other than the one at `failed`, and a sample of them fails too. */
   *#isDeviceWorking({ path, name }: Segment, failed: number): Steps<boolean> {
     const sectorOf = (position: number): number => Math.floor(position / SECTOR_BYTES);

@@ -30,6 +30,8 @@ export interface Damage {
   /** From the header of the damaged frame; both are 0 if the header is damaged too. */
   readonly kind: number;
   readonly seq: number;
+  /** It starts with the header of a filler, so the write that was to replace that header is missing. */
+  readonly isUnwritten?: boolean;
 }
 
 export interface ScanVisitor {
@@ -151,8 +153,14 @@ export class Scanner {
       yield* this.#fill(segment, offset, end - offset);
       return offset;
     }
-    const next = Math.min(end, segment.size);
     const kind = frame.kindAt(this.#view, at);
+    if (frame.isFiller(kind, frame.lengthAt(this.#view, at))) {
+      // Later writes into the same space may have arrived.
+      const found = yield* this.#findHeader(segment, offset + 1);
+      visitor.damage({ offset, length: found - offset, kind: 0, seq: 0, isUnwritten: true });
+      return found;
+    }
+    const next = Math.min(end, segment.size);
     visitor.damage({ offset, length: next - offset, kind, seq: frame.seqAt(this.#view, at) });
     return next;
   }
