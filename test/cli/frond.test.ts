@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { connect } from "@nats-io/transport-node";
 import { Desk, referenceServer } from "./frond-helpers.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -214,3 +215,19 @@ slowTest("an interrupted sub ends at once with what it has shown", async (t) => 
   sub.signal("SIGINT");
   assert.equal((await sub.ended).out, "seen\n");
 });
+
+for (const [command, printed] of [
+  ["printf [%s] {{1}} {{Request}}", "[{{Request}}][it's né]"],
+  ["printf [%s] {{1}} {{.OfTheProgram}}", "[{{Request}}][{{.OfTheProgram}}]"],
+] as const)
+  slowTest(`a requester adds no argument to ${command}`, async (t) => {
+    const binary = referenceServer(t);
+    if (binary === undefined) return;
+    const desk = new Desk(t);
+    const NATS_URL = await desk.server(binary);
+    await desk.start(["reply", "w.*", "--command", command], { NATS_URL }).says("Listening");
+    const nc = await connect({ servers: NATS_URL });
+    t.after(() => nc.close());
+    const answer = await nc.request("w.{{Request}}", "it's né", { timeout: 120_000 });
+    assert.equal(answer.string(), printed);
+  });

@@ -22,7 +22,9 @@ a request on disk.home with the size of /home:
 
   frond reply 'disk.*' --command 'du -sh /{{1}}'
 
-The program finds the request in the variables NATS_REQUEST_SUBJECT and NATS_REQUEST_BODY.
+A token or body stays inside its argument. Write -- before an argument that could begin with a dash.
+The program also finds the request in NATS_REQUEST_SUBJECT and NATS_REQUEST_BODY. In the script of
+sh -c, use only these variables, because the shell would run inserted text.
 A fleet's request fails if the program fails, and is not begun after its deadline.
 ${TEMPLATE_HELP}
   Request          the body of the request, also as {{.Request}}`;
