@@ -53,7 +53,7 @@ for (const kind of [frondServer, natsServer])
         match(warning, /^other has reported/);
         doesNotMatch(warning, /lost\b|old\b/);
         deepEqual(more, []);
-        site.run("frond auth user revoke old acme; frond auth user rm old acme --force");
+        site.run("frond auth user rm old acme --force");
         deepEqual(warningsOf(site, "old"), []);
       });
 

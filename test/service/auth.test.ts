@@ -1,6 +1,6 @@
 /** `frond auth` and nsc on the same store: each goes on where the other has stopped. */
-import { equal, match, ok } from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { equal, match, ok, rejects } from "node:assert/strict";
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type Account, decode } from "@nats-io/jwt";
 import { credsAuthenticator } from "@nats-io/nats-core";
@@ -149,15 +149,25 @@ async function withAccount() {
 }
 
 slowTest(
-  "a name that adds tokens or wildcards to a template is issued with a warning",
+  "a name that adds tokens or wildcards to a template is refused, unless the user exists",
+  { skip: skipWithout(nsc) },
   async () => {
     const { person, user } = await withAccount();
     await person.frond(
       "auth account keys add A device --pub-allow t.{{name()}}.> --sub-allow news",
     );
     await person.frond("auth account keys add A reader --sub-allow news");
-    match(await user("add * A --key device"), /may publish to t\.\*\.>\. .*every other user/);
-    match(await user("add p.old A --key device"), /publish to t\.p\.old\.>\. .*user named "p"/);
+    for (const [name, cause] of [
+      ["*", /may publish to t\.\*\.>\. .*every other user/],
+      ["p.old", /publish to t\.p\.old\.>\. .*user named "p"/],
+    ] as const) {
+      const words = `auth user add ${name} A --key device`.split(" ");
+      const { code, err } = await person.attempt(frondCli, ...words);
+      equal(code, 1);
+      match(err, cause);
+    }
+    equal(JSON.parse(await person.frond("auth user ls A --json")).length, 0);
+    await person.nsc("add user -a A -K device p.old");
     match(await user("creds old.creds p.old A"), /t\.p\.old\.>/);
     equal(await user("add p A --key device"), "");
     equal(await user("add ann.lee A --key reader"), "");
@@ -191,6 +201,36 @@ slowTest("a revoked user stays revoked until it is reinstated", async () => {
   await user("revoke p A");
   ok(await isRevoked("later.creds"));
 });
+
+slowTest("a removed user cannot log in, and a new user of that name can", async (t) => {
+  const { person, user } = await withAccount();
+  await user("add p A --credential removed.creds");
+  await user("add q A --credential other.creds");
+  await user("rm p A -f");
+  await user("add p A --credential new.creds");
+  const config = await person.frond("auth operator config");
+  const server = await ServerUnderTest.start(t, frondServer, `listen: "127.0.0.1:-1"\n${config}`);
+  const port = await server.clientPort();
+  const logIn = async (file: string) => {
+    const authenticator = credsAuthenticator(readFileSync(join(person.home, file)));
+    await (await connect({ port, authenticator })).close();
+  };
+  await rejects(logIn("removed.creds"), /Authorization Violation/i);
+  await Promise.all([logIn("other.creds"), logIn("new.creds")]);
+});
+
+slowTest(
+  "a renewed .creds file is closed to other users, and stays open to its group",
+  { skip: process.platform === "win32" },
+  async () => {
+    const { person, user } = await withAccount();
+    await user("add p A --credential p.creds");
+    const file = join(person.home, "p.creds");
+    chmodSync(file, 0o644);
+    await user("creds p.creds p A --force");
+    equal(statSync(file).mode & 0o777, 0o640);
+  },
+);
 
 slowTest("a revocation is always newer than the account JWT that it replaces", async () => {
   const { person, user } = await withAccount();

@@ -100,7 +100,7 @@ test("issue and install", async (t) => {
   });
 
   await t.test("an older key store undoes no revocation, and replaces no key", () => {
-    site.run("rm -r .data; mv older .data; frond auth user rm -f pump-2 acme");
+    site.run("rm -r .data; mv older .data; find .data -name pump-2.jwt -delete");
     site.refuses("frond fleet create acme", /older account/);
     site.refuses("frond fleet issue acme pump-2", /login that the key store lacks/);
   });

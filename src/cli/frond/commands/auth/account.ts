@@ -98,7 +98,9 @@ export function addAuthAccount(auth: Command): Command {
     const store = new NscStore();
     const operator = store.operator(remove.opts<Flags>().operator);
     store.remove(operator.name, store.account(operator.name, name).name);
-    outLine(`Removed account ${name}`);
+    outLine(
+      `Removed account ${name}; the servers accept its users until they lose its JWT, with nsc push --prune or frond auth operator config`,
+    );
   });
   return account;
 }
