@@ -87,7 +87,7 @@ test(
     ok((await site.api("STREAM.INFO.READINGS")).config.max_bytes > 0);
 
     match(site.install("pump-1"), /accepted pump-1/);
-    await site.start("pump-1");
+    const device = await site.start("pump-1");
     site.edit("acme/device.conf", "max_age: 7d", "max_age: 8d");
     match(site.run("frond fleet push acme '*'"), /1 done/);
 
@@ -102,5 +102,9 @@ test(
     deepEqual(await site.stored(100), { "telemetry.pump-1.tank.level": 100 });
     await answersOnItsOwnSubject(site);
     site.refuses("frond fleet create acme --hub localhost", /streams would not survive/);
+
+    site.refuses("frond fleet revoke acme pump-1", /To finish[^]*a member that restarts/);
+    await device.said(/Revoked/i);
+    site.refuses("cd pump-1; frond doctor --require-login -c server.conf", /rejected|revoked/);
   },
 );
