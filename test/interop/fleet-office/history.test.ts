@@ -47,6 +47,21 @@ async function fillResults({ fleet: { api } }: Office): Promise<void> {
   await api.updateStream({ ...config, max_bytes: state.bytes + 1 });
 }
 
+below("the lists show no payload of a configuration change", async (o) => {
+  await o.fleet.request("a", "frond.config", "password: secret", { id: "change" });
+  await o.fleet.request("a", "valve", "open", { id: "plain" });
+  const lists = new RequestLists(o.fleet.api);
+  await lists.refresh();
+  const rows = await lists.withPayloads(lists.ofDevice("a"));
+  deepEqual(
+    rows.map(({ subject, payload }) => [subject, payload]),
+    [
+      ["frond.config", undefined],
+      ["valve", "open"],
+    ],
+  );
+});
+
 below("the lists read each message once, and follow answers, cancel and prune", async (o) => {
   const lists = new RequestLists(o.fleet.api);
   const has = async (summary: string) => equal(countsSummary(await lists.refresh()), summary);
