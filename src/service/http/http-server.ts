@@ -9,6 +9,7 @@ import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { HttpLimits } from "../options.ts";
 import { originOf } from "./client-address.ts";
+import { isLocal } from "../../transports/address-format.ts";
 import { Refusal } from "../refusal.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
 import { plainAddress, ByteWriter, stackOf } from "../../core/index.ts";
@@ -278,6 +279,8 @@ async function readBody(
   }
 }
 
+const PROXY_HEADERS = ["x-forwarded-for", "x-forwarded-host", "x-real-ip", "forwarded", "via"];
+
 function requestOf(
   request: IncomingMessage,
   body: string,
@@ -294,7 +297,7 @@ function requestOf(
     authorization: request.headers.authorization ?? "",
     body,
     origin: originOf(peer, forwarded, proxies),
-    isLocal: forwarded === "" && /^(127\.|::1$)/.test(peer),
+    isLocal: isLocal(peer) && !PROXY_HEADERS.some((name) => name in request.headers),
   };
 }
 
