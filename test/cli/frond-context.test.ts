@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { test } from "node:test";
+import { ContextStore } from "../../src/cli/frond/client/context-store.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { Desk } from "./frond-helpers.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -149,4 +152,20 @@ slowTest("a context is edited in the user's editor, and saved only if it is vali
     assert.match(refused.err, says);
     assert.equal(stored().url, "nats://after:1");
   }
+});
+
+test("a known key is read in any letter case, and an unknown one survives a save", () => {
+  const store = new ContextStore({ XDG_CONFIG_HOME: directory() });
+  mkdirSync(join(store.path("one"), ".."), { recursive: true });
+  const load = (file: object) => {
+    writeFileSync(store.path("one"), JSON.stringify(file));
+    return store.load("one");
+  };
+  const file = { URL: "tls://h:1", Ca: "/ca.pem", TLS_First: true, creds: null, Mine: 1 };
+  store.save("one", load(file));
+  const saved = JSON.parse(readFileSync(store.path("one"), "utf8"));
+  assert.deepEqual(Object.keys(saved), [...KEYS, "Mine"]);
+  const { url, ca, tls_first, creds } = saved;
+  assert.deepEqual([url, ca, tls_first, creds], ["tls://h:1", "/ca.pem", true, ""]);
+  assert.throws(() => load({ URL: ["tls://h:1"] }), /wrong type for "URL"/);
 });

@@ -179,11 +179,24 @@ export function readContextFile(path: string, name: string): ContextSettings {
   if (typeof value !== "object" || value === null) {
     throw new CliError(`context "${name}" is not a JSON object`);
   }
-  const settings = Object.assign(emptySettings(), value);
+  const settings = settingsOf(value, name);
   for (const key of ["creds", "nkey", "cert", "key", "ca"] as const) {
     settings[key] = expandPath(settings[key]);
   }
   return settings;
+}
+
+/** As in `nats`, a known key may have any letter case, and null leaves it empty. */
+function settingsOf(file: object, name: string): ContextSettings {
+  const empty = new Map<string, unknown>(Object.entries(emptySettings()));
+  const entries = Object.entries(file).flatMap(([key, value]: [string, unknown]) => {
+    const known = key.toLowerCase();
+    if (!empty.has(known)) return [[key, value]];
+    if (value === null) return [];
+    if (typeof value === typeof empty.get(known)) return [[known, value]];
+    throw new CliError(`context "${name}" has a value of the wrong type for "${key}"`);
+  });
+  return { ...emptySettings(), ...(Object.fromEntries(entries) as object) };
 }
 
 /** Overrides a context's settings with the flags and environment variables. */
