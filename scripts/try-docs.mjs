@@ -22,7 +22,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { delimiter, dirname, join, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -98,6 +98,9 @@ function newUser(home, blocks) {
       ...tools,
       ...(executables ? [] : [process.env["PATH"]]),
     ].join(delimiter),
+    HOME: home,
+    npm_config_userconfig: process.env["npm_config_userconfig"] ?? join(homedir(), ".npmrc"),
+    npm_config_cache: process.env["npm_config_cache"] ?? join(homedir(), ".npm"),
     XDG_CONFIG_HOME: join(home, "config"),
     XDG_DATA_HOME: join(home, "data"),
     npm_config_prefix: join(home, "global"),
