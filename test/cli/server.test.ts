@@ -47,7 +47,7 @@ const ENDS: readonly {
   {
     name: "an unknown flag",
     args: ["--wibble"],
-    code: 0,
+    code: 1,
     out: /Usage: frond-server/,
     err: /^flag provided but not defined: -wibble\n$/,
   },
@@ -210,12 +210,15 @@ for (const [name, next, code, err] of RELOADS) {
 }
 
 for (const config of ['client_advertise: "a:b:c"', "https_port: 1"]) {
-  slowTest(`-t passes ${config} as nats-server does, and warns that it will not start`, () => {
+  slowTest(`-t fails for ${config}, with which no server starts`, () => {
     const dir = directory();
     writeFileSync(join(dir, "now.conf"), config);
     const outcome = run(["-t", "-c", "now.conf"], dir);
-    assert.match(outcome.err, /is valid.*\n.*warning: a server will not start with it: \w/);
-    assert.equal(outcome.code, 0);
+    assert.match(outcome.err, /a:b:c|TLS cert and key required for HTTPS/);
+    assert.doesNotMatch(outcome.err, /is valid/);
+    assert.equal(outcome.code, 1);
+    writeFileSync(join(dir, "plain.conf"), "port: 1");
+    assert.equal(run(["-t", "-c", "plain.conf", "--test_reload", "now.conf"], dir).code, 1);
   });
 }
 
