@@ -7,7 +7,12 @@ import { byteSize } from "../../src/cli/frond/flags.ts";
 import { messageHeaders } from "../../src/cli/frond/text/headers.ts";
 import { bytes, renderTable, toJson } from "../../src/cli/frond/text/output.ts";
 import { shellWord, splitWords } from "../../src/cli/frond/text/shell-words.ts";
-import { messageFunctions, renderBytes, renderText, renderWords } from "../../src/cli/frond/text/templates.ts";
+import {
+  messageFunctions,
+  renderBytes,
+  renderText,
+  renderWords,
+} from "../../src/cli/frond/text/templates.ts";
 
 test("durations are read as Go writes them", () => {
   const rows: [string, number][] = [
@@ -144,7 +149,11 @@ test("a table has rules around its headings and above its footer only", () => {
 test("a peer's text stays inside its word of a command", () => {
   const body = `it's "a b" \\ {{Count}} {{1}}`;
   const words = (line: string) =>
-    renderWords(line, { ...messageFunctions(7), Request: () => body }, ["disk", "{{Request}}", "'"]);
+    renderWords(line, { ...messageFunctions(7), Request: () => body }, [
+      "disk",
+      "{{Request}}",
+      "'",
+    ]);
   assert.deepEqual(words("du -sh /{{1}} {{2}}"), ["du", "-sh", "/{{Request}}", "'"]);
   assert.deepEqual(words(`say {{Request}} '<{{Request}}>'`), ["say", body, `<${body}>`]);
   assert.deepEqual(words(`say "a b" {{Count | printf "%d of 9"}}`), ["say", "a b", "7 of 9"]);
