@@ -686,7 +686,8 @@ interface SpoolDiscardedEvent extends At {
      */
     readonly type: "spool.discarded";
     readonly spool: EventSpool;
-    readonly reason: DiscardReason | "damaged";
+    /** `unwritten`: the spool has closed with messages that were only in memory. */
+    readonly reason: DiscardReason | "damaged" | "unwritten";
     readonly count: number;
 }
 interface DiscardEventOptions extends EventOptions {

@@ -13,6 +13,7 @@ import {
   utf8Bytes,
   writeJson,
 } from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
 import type { AccountServer, JetStreamAccount } from "../account/account.ts";
 import { advise } from "../base/advisories.ts";
 import { type Codec, decodeSequence, refuseUnknown } from "../base/codec.ts";
@@ -142,7 +143,7 @@ export class ApiCall {
   }
 
   /** The response shows a stream's messages up to `seq`, and is held until they are committed. */
-  shows({ gate, store }: Stream, seq = store.lastSeq): void {
+  shows({ gate }: Stream, seq = gate.shownSeq): void {
     this.#shown.push({ gate, seq });
   }
 
@@ -165,16 +166,13 @@ export class ApiCall {
   }
 
   fail(error: ApiError): void {
-    finish(this.respond({ error: error.toWire(), ...this.#route.errorMembers }, true));
+    finish(this.respond(this.#error(error), true));
   }
 
   /** Yields only if the response is large. */
   *respond(members: JsonObject, isError = false): Task {
     const { js, request } = this;
-    const response = writeJson({
-      type: `io.nats.jetstream.api.v1.${this.#route.type}`,
-      ...members,
-    });
+    const response = this.#text(members);
     this.#send(yield* encoded(response));
     if (!isError && this.#route.isUnaudited === true) return;
     for (const stats of [js.apiStats, js.accounts.get(request.bus.accountName)?.apiStats]) {
@@ -192,13 +190,24 @@ export class ApiCall {
     }));
   }
 
+  #error(error: ApiError): JsonObject {
+    return { error: error.toWire(), ...this.#route.errorMembers };
+  }
+
+  #text(members: JsonObject): string {
+    return writeJson({ type: `io.nats.jetstream.api.v1.${this.#route.type}`, ...members });
+  }
+
   #send(body: Uint8Array): void {
     const { request, responseHeader } = this;
     const holders = this.#shown.filter(({ gate, seq }) => gate.holds(seq));
     let left = holders.length;
     if (left === 0) return request.respond(body, responseHeader);
-    const released = (): void => {
-      if (--left === 0) request.respond(body, responseHeader);
+    let response = body;
+    const released: Completion = (error) => {
+      if (error !== null)
+        response = utf8Bytes(this.#text(this.#error(apiError("streamStoreFailed", error.message))));
+      if (--left === 0) request.respond(response, responseHeader);
     };
     const share = Math.ceil((request.size + body.length) / left);
     for (const { gate, seq } of holders) gate.hold(seq, share, released);

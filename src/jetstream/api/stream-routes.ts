@@ -22,7 +22,7 @@ import { originFilterFault } from "../account/config-origins.ts";
 import { checkStreamUpdate } from "../account/config-update.ts";
 import { bool, int64, record, text, uint64 } from "../base/codec.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../base/constants.ts";
-import { apiError, type ApiErrorName } from "../base/errors.ts";
+import { apiError, type ApiErrorName, unsavedChange } from "../base/errors.ts";
 import { compareNames, hasPathSeparator } from "../base/names.ts";
 import { formatTimestamp } from "../base/time.ts";
 import type { Work } from "../base/worker.ts";
@@ -94,11 +94,17 @@ export const STREAM_ROUTES: readonly ApiRoute[] = [
   { subject: "STREAM.MSG.DELETE.*", type: "stream_msg_delete_response", handle: deleteMessage },
 ];
 
-/** Responds once the store has committed a change. */
-function respondAfter(call: ApiCall, failure: ApiErrorName, members: () => JsonObject): Completion {
+/** Responds once the store has committed a change. If the store can write, an error is that of a read. */
+function respondAfter(
+  call: ApiCall,
+  { store }: Stream,
+  name: ApiErrorName,
+  members: () => JsonObject,
+): Completion {
   return (error) => {
     if (error === null) call.succeed(members());
-    else call.fail(apiError(failure, error.message));
+    else if (store.failure === null) call.fail(apiError(name, error.message));
+    else call.fail(unsavedChange(name, error));
   };
 }
 
@@ -145,7 +151,7 @@ function* update(call: ApiCall): Task<null> {
   const stream = call.stream();
   yield* stream.update(
     checkStreamUpdate(call.account(), stream, config, overlaps),
-    respondAfter(call, "streamUpdate", () => stream.info()),
+    respondAfter(call, stream, "streamUpdate", () => stream.info()),
   );
   return null;
 }
@@ -262,7 +268,7 @@ function* purge(call: ApiCall): Work<null> {
   yield* prepareRemoval(stream);
   stream.removals.purge({ filter: utf8ToLatin1(filter), below: seq, keep }, (purged) => {
     stream.store.whenRemoved(
-      respondAfter(call, "streamGeneral", () => ({ success: true, purged })),
+      respondAfter(call, stream, "streamGeneral", () => ({ success: true, purged })),
     );
   });
   return null;
@@ -298,7 +304,9 @@ function* deleteMessage(call: ApiCall): Work<null> {
   if (config.deny_delete) throw apiError("streamMsgDeleteFailed", "message delete not permitted");
   yield* prepareRemoval(stream);
   if (stream.remove(seq, "delete", !no_erase)) {
-    store.whenRemoved(respondAfter(call, "streamMsgDeleteFailed", () => ({ success: true })));
+    store.whenRemoved(
+      respondAfter(call, stream, "streamMsgDeleteFailed", () => ({ success: true })),
+    );
     return null;
   }
   // The file store of nats-server has other errors for sequences outside the stream.

@@ -1,4 +1,5 @@
 /** Errors of the JetStream API and of publish acknowledgements. */
+import type { StorageError } from "../../storage/index.ts";
 import { API_ERRORS } from "./error-table.ts";
 
 export type ApiErrorName = keyof typeof API_ERRORS;
@@ -24,6 +25,12 @@ export class ApiError extends Error {
   toWire(): { code: number; err_code: number; description: string } {
     return { code: this.code, err_code: this.errCode, description: this.message };
   }
+}
+
+/** The error for a change that was applied, but whose write has failed. The store repeats the write. */
+export function unsavedChange(name: ApiErrorName, { code, message }: StorageError): ApiError {
+  const outcome = code === "closed" ? "" : "; the change is in force, but is not saved yet";
+  return apiError(name, message + outcome);
 }
 
 /** The error of this name, with `details` in the places its description leaves open. */

@@ -201,8 +201,9 @@ export class Consumer implements StreamConsumer {
     const expiresSoon = threshold > 0 && threshold <= DEFAULT_INACTIVE_THRESHOLD;
     const isTemporary = durable_name === "" && (expiresSoon || ack_policy === "none");
     store.whenCommitted((error) => {
-      if (error !== null || store.isConfigSynced || (isTemporary && !store.hasLoggedConfig))
-        return saved(error);
+      // A client that repeats its request must get the consumer, so that it can empty a full disk.
+      if (store.isConfigSynced && error?.code !== "closed") return saved(null);
+      if (error !== null || (isTemporary && !store.hasLoggedConfig)) return saved(error);
       afterSessionsAreSynced(this.stream, (failure) =>
         failure !== null || this.#isStopped ? saved(failure) : this.journal.syncConfig(saved),
       );

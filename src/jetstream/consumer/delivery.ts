@@ -301,7 +301,7 @@ export class DeliveryLoop {
       this.#isWaitingForStore = true;
       const done = (error: Error | null): void => {
         this.#isWaitingForStore = false;
-        if (error === null) this.wake();
+        if (error === null || this.#safeThrough() >= sequence) this.wake();
         else if (!this.#isClosed) this.wakeAt(host.now() + STORE_RETRY_DELAY);
       };
       if (store.committedSeq < sequence) store.whenCommitted(done);

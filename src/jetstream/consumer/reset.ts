@@ -1,7 +1,7 @@
 /** Serves `CONSUMER.RESET`, which a consumer subscribes to in its own account. */
 import { appendHeader, getHeader, type JsonObject, writeJson } from "../../core/index.ts";
 import { record, uint64 } from "../base/codec.ts";
-import { ApiError, apiError } from "../base/errors.ts";
+import { ApiError, apiError, unsavedChange } from "../base/errors.ts";
 import { headerOf, needsHigherLevel } from "../base/headers.ts";
 import type { Inbound } from "../base/host.ts";
 import { requireMemory } from "../base/memory.ts";
@@ -41,10 +41,22 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
     // The response must precede the deliveries.
     const counted = consumer.delivery.after(consumer.cursor.counted());
     function* answer(): Work {
-      if (options.syncsFirst) yield (resume) => consumer.journal.commit(resume, true);
+      const outcome: { error?: ApiError } = {};
+      yield (resume) =>
+        consumer.journal.commit((error) => {
+          // A source resets its consumer at each reconnect, and must be able to empty a full disk.
+          if (
+            error !== null &&
+            consumer.config.ack_policy !== "flow_control" &&
+            !consumer.isInternal
+          )
+            outcome.error = unsavedChange("consumerStoreFailed", error);
+          resume();
+        }, options.syncsFirst);
       yield* counted;
       memory.requests.release(size);
-      respond({ ...consumer.info(), reset_seq: start }, identity);
+      if (outcome.error !== undefined) respond({ error: outcome.error.toWire(), reset_seq: 0 });
+      else respond({ ...consumer.info(), reset_seq: start }, identity);
     }
     memory.requests.charge(size);
     worker.start(answer());

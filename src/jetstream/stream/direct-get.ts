@@ -236,7 +236,7 @@ export class DirectGet {
       const last = yield* work;
       this.#response.setSubject(to.reply);
       if (last !== null)
-        this.#gate.publish(this.#response.setHeader(last).setBody(), this.#stream.store.lastSeq);
+        this.#gate.publish(this.#response.setHeader(last).setBody(), this.#gate.shownSeq);
     } finally {
       progress.isDone = true;
       progress.ended();
@@ -366,7 +366,7 @@ export class DirectGet {
       .add("Nats-Last-Sequence", last)
       .finish(this.#response);
     // `Nats-Num-Pending` counts later messages, so those must be committed too.
-    return this.#sendBody(view, this.#stream.store.lastSeq);
+    return this.#sendBody(view, Math.max(view.seq, this.#gate.shownSeq));
   }
 
   #sendLoaded(isBare: boolean): number {

@@ -116,7 +116,8 @@ export interface SpoolDiscardedEvent extends At {
    */
   readonly type: "spool.discarded";
   readonly spool: EventSpool;
-  readonly reason: DiscardReason | "damaged";
+  /** `unwritten`: the spool has closed with messages that were only in memory. */
+  readonly reason: DiscardReason | "damaged" | "unwritten";
   readonly count: number;
 }
 

@@ -150,7 +150,7 @@ test("on a read-only disk a stream starts and delivers, and a purge reports the 
   h.disk.isReadOnly = true;
   h.restart({ kill: true });
   equal(fetch(h).length, 10);
-  equal(h.api("STREAM.PURGE.S").error.description, "read-only file system");
+  ok(h.api("STREAM.PURGE.S").error.description.startsWith("read-only file system; the change is"));
 });
 
 test("a consumer queues no changes for a read-only disk, and saves its state afterwards", () => {

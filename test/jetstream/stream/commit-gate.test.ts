@@ -114,14 +114,21 @@ test("a stalled disk delays one response by a second, and no other until it work
   equal(ask(h, "STREAM.INFO.S").length, 0);
 });
 
-test("a full disk and persist_mode async do not delay responses", () => {
-  const full = withOneMessage();
-  full.disk.capacity = 0;
-  const unsafe = withOneMessage({ persist_mode: "async" });
-  holdWrites(unsafe);
-  for (const h of [full, unsafe]) {
-    h.send("s.b", "new");
-    for (const [subject, body, showsNew] of READS) ok(showsNew(ask(h, subject, body)), subject);
+test("persist_mode async does not delay responses", () => {
+  const h = withOneMessage({ persist_mode: "async" });
+  holdWrites(h);
+  h.send("s.b", "new");
+  for (const [subject, body, showsNew] of READS) ok(showsNew(ask(h, subject, body)), subject);
+});
+
+test("a failed write does not delay responses, and none shows its message", () => {
+  const h = withOneMessage();
+  h.disk.isReadOnly = true;
+  h.send("s.b", "new");
+  for (const [subject, body] of READS) {
+    const responses = ask(h, subject, body);
+    ok(responses.length > 0, subject);
+    for (const { body } of responses) ok(!/^new$|"(last_)?seq":2/.test(body), body);
   }
 });
 

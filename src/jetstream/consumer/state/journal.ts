@@ -63,10 +63,10 @@ export class Journal {
   }
 
   /** Calls back when the state is written, or when the write has failed and will be retried. */
-  commit(done: () => void, isSynced = false): void {
+  commit(done: Completion, isSynced = false): void {
     const { pending, exhausted } = this.#state;
     this.flush();
-    if (this.#store === null || this.#store.failure !== null) done();
+    if (this.#store === null || this.#store.failure !== null) done(this.#store?.failure ?? null);
     else if (!isSynced) this.#store.whenCommitted(done);
     else if (pending.size + exhausted.size > MAX_SHARED_ENTRIES) this.#store.sync(done);
     else this.syncConfig(done);

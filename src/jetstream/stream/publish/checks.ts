@@ -64,6 +64,7 @@ const SINGLE_CHECKS: readonly Check[] = [
 ];
 
 const BATCH_CHECKS: readonly Check[] = [
+  checkWritable,
   checkRecordSize,
   checkSize,
   checkIncrement,
@@ -108,6 +109,11 @@ export function checkBatchMember(
   staged = NOTHING_STAGED,
 ): ApiError | null {
   return firstError(BATCH_CHECKS, stream, pub, staged);
+}
+
+/** HOT PATH. While the store cannot write, other checks could compare a message with unwritten ones. */
+export function checkWritable({ store }: StreamContext): ApiError | null {
+  return store.failure === null ? null : apiError("streamStoreFailed", store.failure.message);
 }
 
 export function checkServerLimit(stream: CheckedStream, pub: Publication): ApiError | null {
