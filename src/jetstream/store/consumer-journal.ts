@@ -89,6 +89,10 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     this.log.removeBelow(this.#add(SNAPSHOT, snapshot, 0, snapshot.length));
   }
 
+  removeBelow(seq: number): void {
+    this.log.removeBelow(seq);
+  }
+
   override saveMeta(meta: string, done?: Completion): void {
     this.isConfigSynced &&= meta === this.meta;
     super.saveMeta(meta, done);

@@ -35,7 +35,8 @@ interface Chunk {
 /** A message's id is looked up and then added, which should cost one digest. */
 let lastDigest = { id: "", key: "" };
 
-function keyOf(id: Latin1): string {
+/** The form in which an id is kept. It can stand for the id. */
+export function keyOf(id: Latin1): string {
   if (id.length <= MAX_PLAIN_LENGTH) return id;
   if (id !== lastDigest.id) {
     effort.steps += id.length >> 1;

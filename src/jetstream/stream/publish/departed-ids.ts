@@ -1,0 +1,143 @@
+/**
+ * Stores the IDs of the messages that leave a work queue within its duplicate window, because a start
+ * cannot read those from the queue.
+ *
+ * An ID is stored when its message is removed. If it were stored sooner, it could survive a power failure
+ * without its message, and the publisher's retry would be dropped. The IDs go into a journal. Those that
+ * the journal has not synced yet are also in a note, which shares the write of the removal.
+ */
+import { latin1, type Latin1, latin1Bytes, messageOf, wallTime } from "../../../core/index.ts";
+import { type Journal, MessageView } from "../../store/index.ts";
+import type { StreamContext } from "../context.ts";
+import { keyOf } from "./id-window.ts";
+
+/** The name of the journal and of the note. */
+const NAME = "ids";
+const VERSION = "1";
+/** A full disk needs room for all notes in one sector. A full note starts a sync of the journal. */
+const MAX_NOTE_BYTES = 512;
+/** The journal has an older and a newer part. When the newer one reaches this size, the older one is deleted. */
+const MAX_PART_BYTES = 16 * 1024 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+interface Stamp {
+  readonly seq: number;
+  readonly time: number;
+}
+
+interface Part {
+  /** The journal's sequence of its last entry. */
+  last: number;
+  bytes: number;
+  /** The message whose ID expires last; null if the part is empty. */
+  newest: Stamp | null;
+}
+
+type Entry = [seq: number, time: number, subject: Latin1, id: Latin1];
+
+const emptyPart = (): Part => ({ last: 0, bytes: 0, newest: null });
+
+export class DepartedIds {
+  readonly #stream: StreamContext;
+  readonly #isExpired: (message: Stamp) => boolean;
+  /** Undefined until it is needed, and null if it cannot be opened. */
+  #journal: Journal | null | undefined;
+  #older = emptyPart();
+  #newer = emptyPart();
+  /** The entries of the note, each after a line break. */
+  #recent: string;
+  #unsyncedBytes: number;
+  #isSyncing = false;
+
+  constructor(stream: StreamContext, isExpired: (message: Stamp) => boolean) {
+    this.#stream = stream;
+    this.#isExpired = isExpired;
+    this.#recent = stream.store.getNote(NAME)?.slice(VERSION.length) ?? "";
+    this.#unsyncedBytes = this.#recent.length;
+  }
+
+  /** Visits the IDs that have not expired. The view has the message's sequence, time and subject. */
+  read(visit: (id: Latin1, view: MessageView) => void): void {
+    const [version, ...noted] = this.#stream.store.getNote(NAME)?.split("\n") ?? [];
+    if (version !== VERSION) return;
+    const stored = this.#guarded(() => this.#open()?.read()) ?? [];
+    const texts = stored.map((bytes): string => latin1(bytes, 0, bytes.length));
+    const lacking = noted.filter((text) => !texts.includes(text));
+    const view = new MessageView();
+    for (const text of [...texts, ...lacking]) {
+      const [seq, time, subject, id] = JSON.parse(text) as Entry;
+      if (this.#isExpired({ seq, time })) continue;
+      Object.assign(view, { seq, time: wallTime(time) }).set(latin1Bytes(subject), null, NO_BYTES);
+      visit(id, view);
+      if (lacking.includes(text)) this.#append(text);
+      this.#count(view, text);
+    }
+  }
+
+  /** Call it right before the message is removed. */
+  add(id: Latin1, view: MessageView): void {
+    if (this.#isExpired(view)) return;
+    const text = JSON.stringify([view.seq, view.time, view.subject(), keyOf(id)]);
+    this.#append(text);
+    this.#count(view, text);
+    const recent = `${this.#recent}\n${text}`;
+    const start = recent.indexOf("\n", recent.length - MAX_NOTE_BYTES);
+    this.#recent = start < 0 ? "" : recent.slice(start);
+    this.#stream.store.setNote(NAME, VERSION + this.#recent);
+    this.#unsyncedBytes += text.length + 1;
+    this.#syncIfDue(text.length);
+    if (this.#newer.bytes > MAX_PART_BYTES) this.#dropOlder();
+  }
+
+  /** Deletes the parts whose IDs have all expired. */
+  sweep(): void {
+    const hasExpired = ({ newest }: Part): boolean => newest === null || this.#isExpired(newest);
+    while ((this.#older.newest ?? this.#newer.newest) !== null && hasExpired(this.#older))
+      this.#dropOlder();
+  }
+
+  #append(text: string): void {
+    this.#open()?.append(latin1Bytes(text), 0, text.length);
+  }
+
+  #count({ seq, time }: Stamp, text: string): void {
+    const part = this.#newer;
+    part.last = this.#journal?.lastSeq ?? 0;
+    part.bytes += text.length;
+    if (seq > (part.newest?.seq ?? 0)) part.newest = { seq, time };
+  }
+
+  #dropOlder(): void {
+    if (this.#older.last > 0) this.#journal?.removeBelow(this.#older.last + 1);
+    this.#older = this.#newer;
+    this.#newer = emptyPart();
+  }
+
+  /** Starts the sync while the note still has room for an entry of this size. */
+  #syncIfDue(size: number): void {
+    if (this.#isSyncing || this.#unsyncedBytes + size < MAX_NOTE_BYTES) return;
+    this.#isSyncing = true;
+    this.#unsyncedBytes = 0;
+    this.#journal?.sync((error) => {
+      this.#isSyncing = false;
+      if (error === null) this.#syncIfDue(0);
+    });
+  }
+
+  #open(): Journal | null {
+    if (this.#journal === undefined)
+      this.#journal = this.#guarded(() => this.#stream.store.openJournal(NAME));
+    return this.#journal;
+  }
+
+  /** Without the journal the queue still works, and a retry after a restart may be stored again. */
+  #guarded<T>(use: () => T): T | null {
+    try {
+      return use();
+    } catch (cause) {
+      const { host, label } = this.#stream;
+      host.log("warn", `Stream '${label}' cannot read its stored message IDs: ${messageOf(cause)}`);
+      return null;
+    }
+  }
+}
