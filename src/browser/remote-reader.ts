@@ -167,7 +167,7 @@ function readSpool(fields: Fields): SpoolOptions {
     (n) => n === 0 || n >= MIN_SPOOL_BYTES,
   );
   // Each IndexedDB write is durable. "always" would only make `flush()` hang on a full storage.
-  const sync = fields.get("sync", either(word("always"), INTERVAL));
+  const sync = fields.get("sync", either(word("auto", "always"), INTERVAL));
   const spool: SpoolOptions = {
     subjects: fields.get("subjects", SUBJECTS) ?? [],
     store: fields.get("store", word("file", "memory")) ?? "file",
@@ -177,7 +177,7 @@ function readSpool(fields: Fields): SpoolOptions {
     // A page may stay closed for weeks, and its spool holds what a person wrote.
     maxAge: fields.get("maxAge", DURATION) ?? 0,
     discard: fields.get("discard", word("old", "new")) ?? "old",
-    sync: typeof sync === "number" ? sync : 120_000,
+    sync: typeof sync === "number" ? sync : "auto",
     rate: fields.get("rate", COUNT) ?? 0,
     noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",
     acknowledge: fields.get("acknowledge", FLAG) ?? false,

@@ -33,7 +33,7 @@ test("a remote means the same as in Node, apart from the documented defaults", (
     const remote = {
       ...input,
       ...differences,
-      spool: { maxAge: 0, ...input.spool, dir: "spool", maxBytes: 2 ** 26 },
+      spool: { ...input.spool, dir: "spool", maxBytes: 2 ** 26 },
     };
     const { options } = optionsFromObject({ leafnodes: { remotes: [remote] } });
     deepEqual(new BrowserRemoteReader().remote(input), {

@@ -1,5 +1,5 @@
 /** `frond doctor` advises the `frond.` keys to a fleet's Frond hub, and to no other server. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -21,7 +21,8 @@ const LOGIN =
   'authorization { users: [{ user: a, password: p, permissions { publish: "fleet.status.a" } }] }\n';
 const HUB = SERVER + LOGIN;
 const DEVICE = 'leafnodes { remotes: [{ url: "nats://a:p@localhost:7422", fleet: true }] }\n';
-const ALL = ["note frond.expiry_delay", "warning frond.confine", "warning frond.sync"];
+const ALL = ["note frond.expiry_delay", "warning frond.confine"];
+const INTERVAL = `${HUB}jetstream { sync_interval: 5s }\n`;
 
 const findings = (files: string[], ofNats: string[] = []) =>
   examine(files, ofNats).filter(({ problem }) => problem.includes("does not set frond."));
@@ -34,7 +35,11 @@ test("a hub is advised if it has a device's login, or if a device dials it", () 
   deepEqual(advised(HUB), ALL);
   deepEqual(advised(SERVER, DEVICE), ALL);
   deepEqual(advised(`${HUB}server_metadata { site: north }`), ALL);
-  deepEqual(advised(`${HUB}jetstream { sync_interval: always }`), ALL);
+});
+
+test("only a hub with a sync interval is advised to sync", () => {
+  deepEqual(advised(INTERVAL), [...ALL, "warning frond.sync"]);
+  ok(!advised(`${HUB}jetstream { sync_interval: always }`).includes("warning frond.sync"));
 });
 
 test("a key with any value, in any letter case, gets no advice", () => {
@@ -44,7 +49,7 @@ test("a key with any value, in any letter case, gets no advice", () => {
   ]);
 });
 
-test("a delay for syncs is advised only to a hub that syncs first", () => {
+test("a delay for syncs is advised only to a hub that syncs each write", () => {
   const hub = HUB + frondBlock().replace(/^.*"frond.sync_delay".*$/m, "");
   deepEqual(advised(hub), ["note frond.sync_delay"]);
   deepEqual(advised(hub.replace('"always"', '"interval"')), []);
@@ -64,17 +69,17 @@ test("a file for nats-server gets no advice", () => {
   deepEqual(findings([file], [file]), []);
 });
 
-test("the advised values are those of a generated hub, and the others are the defaults", () => {
+test("the advised values are those of a generated hub, and the others change nothing", () => {
   const settingsOf = (text: string) => frondSettings(loadConfig(nodeHost(), saved(text)).options);
-  const fixes = [HUB, `${HUB}server_metadata { "frond.sync": "always" }`]
+  const fixes = [INTERVAL, `${HUB}server_metadata { "frond.sync": "always" }`]
     .flatMap((text) => findings([saved(text)]))
     .map(({ fix }) => /^add ("\S+"): (".*?") to .* write (".*?")/.exec(fix) ?? []);
   const [taken = "", declined = ""] = [2, 3].map(
-    (i) => `${HUB}server_metadata { ${fixes.map((fix) => `${fix[1]}: ${fix[i]}`).join(", ")} }`,
+    (i) => `${INTERVAL}server_metadata { ${fixes.map((fix) => `${fix[1]}: ${fix[i]}`).join(", ")} }`,
   );
   // Only `frond fleet revoke` needs that key, and it gives the advice itself.
   deepEqual(settingsOf(taken), { ...settingsOf(frondBlock()), saveRevocations: false });
-  deepEqual(settingsOf(declined), settingsOf(HUB));
+  deepEqual(settingsOf(declined), { ...settingsOf(HUB), sync: "interval" });
   for (const text of [taken, declined])
     equal(examine([saved(text)]).filter(({ problem }) => problem.includes("frond.")).length, 0);
 });

@@ -109,6 +109,8 @@ const RELOADS: readonly (readonly [string, string, string])[] = [
   ["max_file: 1", "", "jetstream max memory and max store"],
   ["store_dir: a", "store_dir: b", "jetstream storage directory"],
   ["", "domain: zz", "JetStreamDomain: old=, new=zz"],
+  ['sync: "5s"', "", "Reloaded: JetStream sync_interval = unset"],
+  ["", "sync: always", "Reloaded: JetStream sync_interval = always"],
   ['sync: "1s"', 'sync: "2s"', "SyncInterval: old=1s, new=2s"],
   ["key: secret", "key: other", "JetStreamKey: old=[REDACTED], new=[REDACTED]"],
 ];

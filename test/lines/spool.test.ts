@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { slowTest } from "../support/slow.ts";
 import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, stopAll, users } from "./site.ts";
+import { useVirtualDisk } from "./virtual-disk.ts";
 import { clock, run, settled } from "./virtual-time.ts";
 
 const { SimulatedDisk } = await import("../../src/storage/index.ts");
@@ -102,6 +103,7 @@ test("acknowledgements behind one large download are neither refusals nor repeat
 
 for (const more of ["", 'latest: ["t.>"]', "requests: true"]) {
   test(`a display at a site gets a machine's readings while its uplink is down ${more}`, async (t) => {
+    useVirtualDisk(t);
     const dir = mkdtempSync(join(tmpdir(), "frond-chain-"));
     const options = {
       leafnodes: "port: 7422",

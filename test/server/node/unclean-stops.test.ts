@@ -42,7 +42,7 @@ for (const store of ["a spool", "streams"])
   test(`a server with ${store} counts each unclean stop once, and keeps the count`, async () => {
     const storeDir = directory();
     const dir = join(storeDir, store === "streams" ? "jetstream" : "spool");
-    const options = store === "streams" ? { jetstream: { storeDir } } : withSpool(dir);
+    const options = store === "streams" ? { jetstream: { storeDir, syncInterval: 5000 } } : withSpool(dir);
     deepEqual(await run(options), [0, ""]);
     deepEqual(await run(options, dir), [0, ""]);
     equal((await run(options, dir))[0], 1);
@@ -69,6 +69,14 @@ test("the period begins one sync interval before the last write that survived", 
     (await run(withSpool(dir)))[1],
     /7 so far.*last 5s may be missing, \w+ 2026-01-02T07:59:55Z/,
   );
+});
+
+test("with default settings no acknowledged message is reported as lost", async () => {
+  const storeDir = directory();
+  const remotes = [{ url: `nats://127.0.0.1:${closedPort}`, spool: { subjects: ["a"] } }];
+  const options = { jetstream: { storeDir }, leafnodes: { remotes } };
+  await run(options, join(storeDir, "jetstream"));
+  match((await run(options))[1], /1 so far.*had synced all acknowledged messages/);
 });
 
 test("with sync always only messages in memory are lost, and a damaged record still counts", async () => {

@@ -1,9 +1,5 @@
 /** Advises the `frond.` keys of `server_metadata` that a fleet's Frond hub lacks. */
-import {
-  FLEET_CONFINE,
-  frondSettings,
-  type FrondSettings,
-} from "../../../../config/frond-settings.ts";
+import { FLEET_CONFINE, type FrondSettings, streamSync } from "../../../../config/frond-settings.ts";
 import type { Examination, Severity } from "./finding.ts";
 import { fleetHubs } from "./fleet-settings.ts";
 
@@ -13,19 +9,20 @@ interface Key {
   /** What can happen without the key. */
   readonly risk: string;
   readonly advised: string;
-  /** The value that keeps the default. */
+  /** The value that keeps the present behaviour. */
   readonly declined: string;
-  /** For a key that has an effect only together with another. */
-  applies?(settings: FrondSettings): boolean;
+  /** For a key that matters only with one way of syncing. */
+  readonly withSync?: FrondSettings["sync"];
 }
 
 const KEYS: readonly Key[] = [
   {
     key: "frond.sync",
     severity: "warning",
-    risk: "a power cut can lose readings that the hub has acknowledged and the devices have deleted, up to a whole backlog",
+    risk: "with its sync_interval, a power cut can lose readings that the hub has acknowledged and the devices have deleted, up to a whole backlog",
     advised: "always",
     declined: "interval",
+    withSync: "interval",
   },
   {
     key: "frond.sync_delay",
@@ -33,7 +30,7 @@ const KEYS: readonly Key[] = [
     risk: "the hub can sync once for each reading. With a delay, readings share a sync, and consumers get them that much later",
     advised: "250ms",
     declined: "0",
-    applies: ({ sync }) => sync === "always",
+    withSync: "always",
   },
   {
     key: "frond.confine",
@@ -61,8 +58,8 @@ export function checkFrondKeys(exams: readonly Examination[], ofNats: readonly s
     const { jetstream, serverMetadata } = hub.loaded.options;
     if (!jetstream.enabled || ofNats.includes(hub.file)) continue;
     const written = new Set(Object.keys(serverMetadata).map((key) => key.toLowerCase()));
-    const settings = frondSettings({ serverMetadata });
-    const absent = KEYS.filter((one) => !written.has(one.key) && (one.applies?.(settings) ?? true));
+    const sync = streamSync(hub.loaded.options);
+    const absent = KEYS.filter((one) => !written.has(one.key) && (one.withSync ?? sync) === sync);
     for (const { key, severity, risk, advised, declined } of absent) {
       hub.add(
         severity,
@@ -70,7 +67,7 @@ export function checkFrondKeys(exams: readonly Examination[], ofNats: readonly s
         [
           `this fleet's hub does not set ${key}`,
           risk,
-          `add "${key}": "${advised}" to server_metadata and reload, or write "${declined}" to keep the default. For a generated fleet, run "frond fleet create NAME --update" and install the hub's archive`,
+          `add "${key}": "${advised}" to server_metadata and reload, or write "${declined}" to accept that. For a generated fleet, run "frond fleet create NAME --update" and install the hub's archive`,
         ],
       );
     }
