@@ -75,7 +75,8 @@ test("the advised values are those of a generated hub, and the others change not
     .flatMap((text) => findings([saved(text)]))
     .map(({ fix }) => /^add ("\S+"): (".*?") to .* write (".*?")/.exec(fix) ?? []);
   const [taken = "", declined = ""] = [2, 3].map(
-    (i) => `${INTERVAL}server_metadata { ${fixes.map((fix) => `${fix[1]}: ${fix[i]}`).join(", ")} }`,
+    (i) =>
+      `${INTERVAL}server_metadata { ${fixes.map((fix) => `${fix[1]}: ${fix[i]}`).join(", ")} }`,
   );
   // Only `frond fleet revoke` needs that key, and it gives the advice itself.
   deepEqual(settingsOf(taken), { ...settingsOf(frondBlock()), saveRevocations: false });

@@ -110,7 +110,7 @@ test(
     members[used]?.child.kill("SIGKILL");
     await bothWork("42");
 
-    site.edit("acme-2/device.conf", "max_age: 7d", "max_age: 8d");
+    site.edit("acme-2/device.conf", "max_age: 0", "max_age: 8d");
     match(site.run("frond fleet push acme-2 '*'"), /1 done/);
     site.refuses("frond fleet create acme-2", /ca-key.pem/);
     site.refuses("frond fleet revoke acme-2 pump-2", /To finish/);

@@ -48,10 +48,7 @@ function writeGroups(dir: string): void {
   const home = directory();
   fleetIn(home, "create", "acme", "--hub", "localhost");
   const office = FleetFolder.open(join(home, "acme"));
-  office.write(
-    "device.conf",
-    office.read("device.conf").replace("max_age: 7d", "max_msgs: $$KEEP"),
-  );
+  office.write("device.conf", office.read("device.conf").replace("max_age: 0", "max_msgs: $$KEEP"));
   mkdirSync(office.path("groups"));
   office.write("groups/north.txt", "pump\n");
   office.write("groups/north.conf", `KEEP: ${NORTH_LIMIT}\n`);

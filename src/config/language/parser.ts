@@ -9,6 +9,7 @@ import { messageOf } from "../../core/index.ts";
 import type { Place } from "../config-error.ts";
 import type { ConfigHost } from "../config-host.ts";
 import type { Token } from "./cursor.ts";
+import { asksForDefaultSync, isFallbackSync } from "./default-sync.ts";
 import { Lexer } from "./lexer.ts";
 import { withoutSeparators } from "./separators.ts";
 import { type ConfigNode, type ConfigValue, isSecretKey } from "./value.ts";
@@ -74,6 +75,7 @@ class Parser {
   /** Environment variables being resolved, outermost first. */
   readonly #resolving: Set<string>;
   readonly #depth: number;
+  readonly #asksForDefaultSync: boolean;
   readonly #root: Entries = new Map();
   readonly #contexts: Context[] = [{ map: this.#root }];
   readonly #keys: Token[] = [];
@@ -92,6 +94,7 @@ class Parser {
     this.#file = file;
     this.#resolving = resolving;
     this.#depth = depth;
+    this.#asksForDefaultSync = asksForDefaultSync(text);
   }
 
   parse(): Entries {
@@ -200,6 +203,8 @@ class Parser {
     }
     const key = this.#keys.pop();
     if (key === undefined) throw this.#invalid(token);
+    if (this.#asksForDefaultSync && token.kind === "string" && isFallbackSync(key.text, value))
+      return;
     put(context.map, key.text, this.#node(key, value));
   }
 

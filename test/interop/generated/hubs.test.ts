@@ -88,7 +88,7 @@ test(
 
     match(site.install("pump-1"), /accepted pump-1/);
     const device = await site.start("pump-1");
-    site.edit("acme/device.conf", "max_age: 7d", "max_age: 8d");
+    site.edit("acme/device.conf", "max_age: 0", "max_age: 8d");
     match(site.run("frond fleet push acme '*'"), /1 done/);
 
     site.run("frond fleet issue acme pump-2");

@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { finished, MINUTE } from "../fleet-site.ts";
 import { run } from "../virtual-time.ts";
-import { ManagedSite, sign } from "./site.ts";
+import { ManagedSite, sign, SPOOL } from "./site.ts";
 
 // Virtual time would race ahead while a module loads.
 await import("../../../src/server/jetstream/service.ts");
@@ -92,4 +92,22 @@ test("a stream on the fleet's own subjects keeps neither a change nor a reading 
   const { state } = await site.api("STREAM.INFO.READINGS");
   equal((state as { messages: number }).messages, 1);
   deepEqual(await managed.listed(), [2, "tls://old:7422"]);
+});
+
+test("a change moves a running device to the default sync, and back", async (t) => {
+  const intervals = {
+    top: "jetstream { domain: device, sync_interval: 5s }",
+    spool: `${SPOOL}, sync: 5s`,
+  };
+  const managed = await ManagedSite.online(t, {}, intervals);
+  const syncs = () => {
+    const { jetstream, spools } = managed.site.device;
+    const [view] = spools.service?.views() ?? [];
+    return [jetstream.service?.view?.config["sync_interval"], view?.spool.settings.sync];
+  };
+  deepEqual(syncs(), [5e9, 5000]);
+  await managed.accepts(sign(1, { ...intervals, top: `# frond: default sync\n${intervals.top}` }));
+  deepEqual(syncs(), [120e9, "auto"]);
+  await managed.accepts(sign(2, intervals));
+  deepEqual(syncs(), [5e9, 5000]);
 });

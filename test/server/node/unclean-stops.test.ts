@@ -42,7 +42,8 @@ for (const store of ["a spool", "streams"])
   test(`a server with ${store} counts each unclean stop once, and keeps the count`, async () => {
     const storeDir = directory();
     const dir = join(storeDir, store === "streams" ? "jetstream" : "spool");
-    const options = store === "streams" ? { jetstream: { storeDir, syncInterval: 5000 } } : withSpool(dir);
+    const options =
+      store === "streams" ? { jetstream: { storeDir, syncInterval: 5000 } } : withSpool(dir);
     deepEqual(await run(options), [0, ""]);
     deepEqual(await run(options, dir), [0, ""]);
     equal((await run(options, dir))[0], 1);

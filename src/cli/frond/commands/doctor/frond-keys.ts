@@ -1,5 +1,9 @@
 /** Advises the `frond.` keys of `server_metadata` that a fleet's Frond hub lacks. */
-import { FLEET_CONFINE, type FrondSettings, streamSync } from "../../../../config/frond-settings.ts";
+import {
+  FLEET_CONFINE,
+  type FrondSettings,
+  streamSync,
+} from "../../../../config/frond-settings.ts";
 import type { Examination, Severity } from "./finding.ts";
 import { fleetHubs } from "./fleet-settings.ts";
 
