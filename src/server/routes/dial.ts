@@ -28,6 +28,8 @@ export interface RouteTarget {
   readonly gossipMode: GossipMode;
   /** This replaces a route that was up before. */
   readonly isReconnect: boolean;
+  /** The ID of the member that lacks this connection, if the dial is for a certain one. */
+  readonly member?: string;
 }
 
 export class RouteDial {
@@ -113,7 +115,9 @@ export class RouteDial {
   async #connect(url: ServerUrl, signal: AbortSignal): Promise<void> {
     const routes = this.#routes;
     const tls = routes.options?.tls ?? null;
-    const opening = routes.connector.connect(url, {
+    // A name may stand for several members. Every second attempt looks it up, in case the member has moved.
+    const reached = this.attempts % 2 === 1 ? routes.reachedHost(this.target) : undefined;
+    const opening = routes.connector.connect({ ...url, host: reached ?? url.host }, {
       timeoutMs: DIAL_TIMEOUT,
       signal,
       avoid: new Set([...routes.addressesToSelf(), ...this.#ownAddresses]),

@@ -83,8 +83,8 @@ export class Routes {
     routeUp: (link, isFirst) => this.#up(link, isFirst),
     routeDown: (link, isLast) => this.#down(link, isLast),
     routeWanted: (link, account) => {
-      const spec = link.route?.spec ?? null;
-      if (spec !== null) this.#dialAgain({ ...spec, account }, 0);
+      const { spec = null, remoteId = "" } = link.route ?? {};
+      if (spec !== null) this.#dialAgain({ ...spec, account }, remoteId, 0);
     },
     memberGossiped: (link, info) => this.#onGossip(link, info),
     memberChanged: (link, info) => this.#changed(link, info),
@@ -250,6 +250,13 @@ export class Routes {
     return !isExplicit || cluster.routes.some((one) => one.text === url.text);
   }
 
+  /** The IP address at which the target's URL has reached its member, while that connection is open. */
+  reachedHost({ url, member = "" }: RouteTarget): string | undefined {
+    const address = joinHostPort(url.host, url.port);
+    const { routes = [] } = this.#engine.cluster.members.get(member) ?? {};
+    return routes.find(({ route }) => route?.spec?.address === address)?.host;
+  }
+
   addressesToSelf(): ReadonlySet<string> {
     return addressesToSelf(this.#host.listeners.port("routes"));
   }
@@ -304,8 +311,19 @@ export class Routes {
     return [...this.#dials].find((dial) => dial.link === link);
   }
 
+  /** Whether a name or a balancer has led the dial to another member, while its own still lacks the connection. */
+  #hasMissed({ target }: RouteDial, { route }: Link): boolean {
+    const member = this.#engine.cluster.members.get(target.member ?? "");
+    if (member === undefined || member.isAlone || member.id === route?.remoteId) return false;
+    const { account } = target;
+    if (account !== "") return !member.dedicated.has(account) && !member.onPool.has(account);
+    return member.pool.includes(null);
+  }
+
   #up(link: Link, isFirst: boolean): void {
-    this.#dialOf(link)?.end();
+    const dial = this.#dialOf(link);
+    dial?.end();
+    if (dial !== undefined && this.#hasMissed(dial, link)) this.#dial(dial.target, REDIAL_DELAY);
     const { route } = link;
     if (route === null || route.info === null) return;
     this.#engine.protocols.gateway.membersChanged(link);
@@ -339,7 +357,7 @@ export class Routes {
       if (!link.isRegistered) return;
       if (route.redial !== null) this.#redial(route.redial, route.info);
       if (route.configuredRedial !== null) this.#redial(route.configuredRedial, route.info);
-    } else if (route.redial === null) dial.end();
+    } else if (route.redial === null && !this.#hasMissed(dial, link)) dial.end();
     else dial.refused(link.shutdown.reason ?? "");
   }
 
@@ -347,7 +365,7 @@ export class Routes {
     const jitter = this.#host.platform.random() * REDIAL_JITTER;
     const delay = (spec.isExplicit ? REDIAL_DELAY : 0) + jitter;
     for (const account of this.#accountsToRedial(spec, info)) {
-      this.#dialAgain({ ...spec, account }, delay);
+      this.#dialAgain({ ...spec, account }, info?.serverId ?? "", delay);
     }
   }
 
@@ -361,7 +379,7 @@ export class Routes {
     return [account, ...pinnedAccounts(this.#host.options, cluster)];
   }
 
-  #dialAgain(spec: RouteSpec, delay: number): void {
+  #dialAgain(spec: RouteSpec, member: string, delay: number): void {
     const configured = this.options?.routes.find(
       (url) => spec.isExplicit && joinHostPort(url.host, url.port) === spec.address,
     );
@@ -378,6 +396,7 @@ export class Routes {
         account,
         gossipMode: GOSSIP.default,
         isReconnect: true,
+        member,
       },
       delay,
     );

@@ -9,13 +9,13 @@ import { slowTest } from "../../support/slow.ts";
 
 const NAME = "moving.test";
 
-/** Nobody listens at the first address that it leads to. */
-function moveName(t: TestContext): string[] {
+/** By default, nobody listens at the first address that it leads to. */
+function moveName(t: TestContext, first = "127.0.0.9", later = "127.0.0.1"): string[] {
   const { lookup } = dns;
   const answers: string[] = [];
   const moving = (host: string, options: object): Promise<unknown> => {
     if (host !== NAME) return (lookup as (...args: unknown[]) => Promise<unknown>)(host, options);
-    answers.push(answers.length === 0 ? "127.0.0.9" : "127.0.0.1");
+    answers.push(answers.length === 0 ? first : later);
     return Promise.resolve([{ address: answers.at(-1), family: 4 }]);
   };
   Object.assign(dns, { lookup: moving });
@@ -33,6 +33,13 @@ slowTest("a member is found again after its name has moved", async (t) => {
   const b = await member(t, "b", [{ ...a, route: a.route.replace("127.0.0.1", NAME) }]);
   await isMesh(a, b);
   assert.deepEqual(answers.slice(0, 2), ["127.0.0.9", "127.0.0.1"]);
+});
+
+test("a pool fills at the address of its first connection, wherever the name leads next", async (t) => {
+  const a = await member(t, "a", [], { noSystemAccount: true });
+  moveName(t, "127.0.0.1", "127.0.0.9");
+  const seed = { ...a, route: a.route.replace("127.0.0.1", NAME) };
+  await isMesh(a, await member(t, "b", [seed], { noSystemAccount: true }));
 });
 
 test("a hub is found again after its name has moved", async (t) => {
