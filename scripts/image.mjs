@@ -4,7 +4,7 @@
  *
  *     node scripts/image.mjs
  *
- * It also builds nats-server and the image of Frond 0.8.0, which write the volumes of the upgrade cases.
+ * It also builds nats-server and the image of the previous release, which write the volumes of the upgrade cases.
  *
  * The daemon's network namespace has no route. So this script runs a second time inside it, and the two processes
  * forward the build's connections to npm's registry and Debian's mirror through Unix sockets.
@@ -84,9 +84,9 @@ async function buildInside(sockets) {
   // A failed build must not leave an older image for the tests.
   spawnSync("docker", [HOST, "rmi", "--no-prune", "frond"]);
   await shell(`${build} --tag=frond .`, []);
-  if (has("frond:0.8.0")) return;
-  const releases = JSON.parse(readFileSync(`${checkout}test/release/releases.json`, "utf8"));
-  await shell(`git archive "$1" | ${build} --tag=frond:0.8.0 -`, [releases["0.8.0"].commit]);
+  const { commit } = Object.values(JSON.parse(readFileSync(`${checkout}test/release/releases.json`, "utf8"))).at(-1);
+  if (!has(`frond:${commit}`)) await shell(`git archive "$1" | ${build} --tag=frond:$1 -`, [commit]);
+  await shell(`docker ${HOST} tag frond:$1 frond:previous`, [commit]);
 }
 
 async function buildOutside() {

@@ -31,7 +31,7 @@ export interface Service {
   readonly mounts?: Readonly<Record<string, string>>;
   /** Without it, the container uses the host's network. */
   readonly hasOwnNetwork?: boolean;
-  /** Uses the image of 0.8.0. */
+  /** Uses the image of the previous release. */
   readonly isOld?: boolean;
   /** Further flags of `docker run`. */
   readonly flags?: readonly string[];
@@ -90,7 +90,7 @@ export class Container {
       ...Object.entries(mounts).map(([at, source]) => `--volume=${source}:${at}`),
       ...flags,
     ];
-    const image = isOld ? "frond:0.8.0" : "frond";
+    const image = isOld ? "frond:previous" : "frond";
     this.#child = spawn("docker", [HOST, "run", "--pull=never", ...settings, image, ...command]);
     for (const output of [this.#child.stdout, this.#child.stderr])
       output.on("data", (chunk) => (this.log += chunk));

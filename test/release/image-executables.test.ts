@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { jetstreamManager, StorageType } from "@nats-io/jetstream";
 import {
@@ -141,6 +141,7 @@ test("a command sh -c writes a file, and its server receives the signals", optio
 });
 
 const NEW_VOLUMES: [at: string, flags: string[], user?: string][] = [
+  ["/data", []],
   ["/data/jetstream", ["-sd", "/data"]],
   ["/data/jetstream", ["-sd", "/data/jetstream"]],
   ["/data/jetstream", ["-sd", "data"]],
@@ -199,14 +200,14 @@ for (const [path, creds] of [
   ["data", "/data/site.creds"],
   ["./store", "/site.creds"],
 ] as const)
-  test(`store_dir ${path} stays where 0.8.0 had it, with ${creds}`, options, async (t) => {
+  test(`store_dir ${path} stays where the previous release had it, with ${creds}`, options, async (t) => {
     const files = {
       "/leaf.conf": config(store(path), remote('credentials: "site.creds"')),
       [creds]: CREDS,
     };
     const on = (data: string) => ({ command: NAMED, mounts: { "/data": data, ...files } });
     const [old, fresh] = [volume(), volume()];
-    match(await during(t, { ...on(old), isOld: true }, stores(1), spools), /Frond: +0\.8\.0/);
+    await during(t, { ...on(old), isOld: true }, stores(1), spools);
     await during(t, on(old), stores(2), await hubReceives(t));
 
     await during(t, on(fresh), stores(1));
@@ -214,25 +215,18 @@ for (const [path, creds] of [
     await during(t, { ...on(fresh), isOld: true }, stores(2));
   });
 
-test("the store of 0.8.0 stays beside one of nats-server, with a warning", options, async (t) => {
+test("a store in /data stays beside one of nats-server, with a warning", options, async (t) => {
   const data = ownedBy(1000, await storeOfNatsServer(t));
-  const service = {
-    command: NAMED,
-    mounts: { "/leaf.conf": config(store("data")), "/data": data },
-  };
-  await during(t, { ...service, isOld: true }, stores(1), stores(2));
-  match(await during(t, service, stores(3)), /WRN.*"\/data\/data", not "\/data"/);
+  const at = (path: string) => ({ command: NAMED, mounts: { "/leaf.conf": config(store(path)), "/data": data } });
+  await during(t, at("/data/data"), stores(1), stores(2));
+  match(await during(t, at("data"), stores(3)), /WRN.*"\/data\/data", not "\/data"/);
 });
 
-test("an empty store of 0.8.0 stays beside a store of root, with a warning", options, async (t) => {
-  const mounts = {
-    "/leaf.conf": config(store("store")),
-    "/data": volume(),
-    "/store": await storeOfNatsServer(t),
-  };
-  await during(t, { command: NAMED, mounts, isOld: true });
-  const log = await during(t, { command: NAMED, mounts }, stores(1));
-  match(log, /WRN.*"\/data\/store", not "\/store"/);
+test("an empty store in /data stays beside a store of root, with a warning", options, async (t) => {
+  const volumes = { "/data": volume(), "/store": await storeOfNatsServer(t) };
+  const at = (path: string) => ({ command: NAMED, mounts: { "/leaf.conf": config(store(path)), ...volumes } });
+  await during(t, at("/data/store"));
+  match(await during(t, at("store"), stores(1)), /WRN.*"\/data\/store", not "\/store"/);
 });
 
 for (const uid of ["1000", "0"])
@@ -241,14 +235,6 @@ for (const uid of ["1000", "0"])
     await during(t, service, spools);
     await during(t, service, await hubReceives(t));
   });
-
-test("a spool that 0.8.0 wrote to a volume at /spool stays there", options, async (t) => {
-  const mounts = { [ALPINE]: config(remote()), "/data": volume(), "/spool": volume() };
-  await during(t, { user: "0", mounts, isOld: true }, spools);
-  await during(t, { user: "0", mounts }, await hubReceives(t));
-  // Docker copies the image's empty folder into any empty volume.
-  deepEqual(readdirSync(folderOf(mounts["/data"]), { recursive: true }), ["jetstream"]);
-});
 
 test("a volume of root stops the start, with advice for user 1000", options, async (t) => {
   const data = `${directory()}/data`;

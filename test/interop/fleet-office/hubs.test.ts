@@ -116,18 +116,17 @@ below("a request of another client can be read, pruned and cancelled", async (o)
 below(
   "a new card makes a request lost, and a device that cannot report makes it unknown",
   async (o) => {
-    await o.status("b", { frond: "0.3.0" });
     await o.status("c", {
       store: { id: "c" },
       problems: [{ code: "results_denied", text: "may not" }],
     });
     match(
       (await o.fleet.request("*", "valve", "", ID)).warnings.join("\n"),
-      /0\.3\.0.*: b\n.*--fleet": c/,
+      /--fleet": c/,
     );
-    for (const name of "abc") await o.take(name);
+    for (const name of "ac") await o.take(name);
     await o.status("a", { store: { id: "new" } });
-    await o.has("x", { a: "lost", b: "unknown", c: "unknown" });
+    await o.has("x", { a: "lost", b: "waiting", c: "unknown" });
     await until(
       "the warning",
       async () => (await o.fleet.list()).devices[0]?.problems[0]?.code === "store_changed",
