@@ -219,7 +219,7 @@ const SERVER_VARIABLES = [
   ],
   [
     "`STATE_DIRECTORY`, `XDG_STATE_HOME`",
-    "Where the server records the directories of its spools: in the first, or else in `frond` below the second, which defaults to `~/.local/state`.",
+    "Where the server keeps streams without `store_dir`, and records the directories of its spools: in the first, or else in `frond` below the second, which defaults to `~/.local/state`.",
   ],
   [
     "`NOTIFY_SOCKET`, `RUNTIME_DIRECTORY`, `SYSTEMD_EXEC_PID`, `INVOCATION_ID`, `JOURNAL_STREAM`",

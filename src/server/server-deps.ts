@@ -23,6 +23,6 @@ export interface ServerDeps {
    * from there and does not store copies.
    */
   readonly sharedTokens?: string;
-  /** Where file streams go without a `store_dir`; the temporary folder by default. */
+  /** Where file streams go without a `store_dir`; the state directory by default. */
   readonly defaultStore?: DefaultStore;
 }

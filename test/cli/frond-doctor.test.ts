@@ -331,7 +331,6 @@ slowTest("explain asks a server over its system account", async (t) => {
 test("JetStream without a folder, a domain or an account", () => {
   const url = 'url: "tls://hub.example:7422", tls { }';
   assert.deepEqual(found(remote(url, "jetstream { store_dir: data, domain: edge }")), []);
-  assert.deepEqual(one(remote(url, "jetstream {}"), /no store_dir/), ["warning", 3]);
   assert.deepEqual(one(remote(url, "jetstream {}"), /has no domain/), ["warning", 3]);
   assert.equal(one("jetstream {}", /has no domain/), undefined);
   assert.equal(one("jetstream {}\naccounts { A {} }", /no account has it/)?.[0], "warning");

@@ -173,7 +173,7 @@ export const FLAGS: readonly Flag[] = [
       "switch",
       "mqtt",
       "",
-      "Serve MQTT on port 1883; its state is kept in memory unless --store_dir is given",
+      "Serve MQTT on port 1883, and store its sessions and retained messages",
     ),
   ]),
   ...table("Authorization", [

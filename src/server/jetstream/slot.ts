@@ -21,7 +21,7 @@ export interface JetStreamServer {
 }
 
 /** Where file streams are kept if no `store_dir` is given. */
-export type DefaultStore = "temporary folder" | "memory";
+export type DefaultStore = "state directory" | "broker's folder" | "memory";
 
 export class JetStreamSlot extends FeatureSlot {
   service: JetStreamService | null = null;

@@ -4,11 +4,11 @@
  */
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { bool, readStruct, string, struct } from "../../../core/bytes/json-struct.ts";
 import { makeFolders } from "../../../storage/node/ownership.ts";
 import { writeAnew } from "../files/atomic-write.ts";
+import { stateDirectory } from "../files/default-store.ts";
 import { querySystem } from "../system-query.ts";
 
 /** Version 1 is followed by the path, and version 2 by `RECORD` as JSON. */
@@ -68,12 +68,7 @@ export function rememberDirectory(configFile: string, directory: string, use: Di
   }
 }
 
-/** systemd sets `STATE_DIRECTORY` for a unit that has `StateDirectory`. */
-function recordsFolder(): string {
-  const { STATE_DIRECTORY, XDG_STATE_HOME } = process.env;
-  const ofUser = (): string => join(XDG_STATE_HOME || join(homedir(), ".local", "state"), "frond");
-  return join(STATE_DIRECTORY?.split(":")[0] || ofUser(), "spool-dirs");
-}
+const recordsFolder = (): string => join(stateDirectory(), "spool-dirs");
 
 /** "" if it cannot be read, so that one record does not hide the others. */
 function readRecord(name: string): string {

@@ -28,17 +28,6 @@ export function checkJetStream(exam: Examination): void {
 
 function checkHosting(exam: Examination): void {
   const { options } = exam.loaded;
-  if (options.storeDir === null) {
-    exam.add(
-      "warning",
-      ["jetstream"],
-      [
-        "jetstream has no store_dir",
-        "streams are stored in the temporary folder, which a reboot may empty",
-        'set jetstream { store_dir: "/var/lib/frond" }',
-      ],
-    );
-  }
   if (options.jetstream.domain === "" && hasLinks(options)) {
     exam.add(
       "warning",

@@ -57,9 +57,17 @@ async function predict(exam: Examination, file: string, unit: Unit | null): Prom
     checkFolder(exam, ["leafnodes", "remotes", i, "fleet"], resolve(folder), unit);
   }
   if (unit !== null) checkProcessFiles(exam, unit);
+  if (!options.jetstream.enabled) return;
+  const { path, isTemporary } = jetStreamFolder(options);
   // The unit has a temporary folder of its own.
-  if (!options.jetstream.enabled || (options.storeDir === null && unit !== null)) return;
-  if (!checkFolder(exam, at, resolve(jetStreamFolder(options)), unit)) return;
+  if (isTemporary && unit !== null) return;
+  if (isTemporary)
+    exam.add("warning", ["jetstream"], [
+      `jetstream has no store_dir, and uses ${path}`,
+      "a reboot may empty the temporary folder",
+      "stop the server, move that folder to a lasting one, and set store_dir to its new parent",
+    ]);
+  if (!checkFolder(exam, at, resolve(path), unit)) return;
   const failure = await predictJetStreamStart(options);
   if (failure !== null) exam.add("error", at, [`Can't start JetStream: ${failure}`, NO_START, ""]);
 }
