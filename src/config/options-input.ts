@@ -625,8 +625,8 @@ export interface JetstreamInput {
   /** `false` turns JetStream off and keeps the domain. Default: `true`. */
   readonly enabled?: boolean | undefined;
   /**
-   * Streams are stored in the folder `jetstream` below this one. Without it, a command uses the
-   * temporary folder and a program's server writes no files.
+   * Streams are stored in the folder `jetstream` below this one. Without it, a command uses its
+   * state directory and a program's server writes no files.
    */
   readonly storeDir?: string | null | undefined;
   /**
