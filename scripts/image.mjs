@@ -84,8 +84,11 @@ async function buildInside(sockets) {
   // A failed build must not leave an older image for the tests.
   spawnSync("docker", [HOST, "rmi", "--no-prune", "frond"]);
   await shell(`${build} --tag=frond .`, []);
-  const { commit } = Object.values(JSON.parse(readFileSync(`${checkout}test/release/releases.json`, "utf8"))).at(-1);
-  if (!has(`frond:${commit}`)) await shell(`git archive "$1" | ${build} --tag=frond:$1 -`, [commit]);
+  const { commit } = Object.values(
+    JSON.parse(readFileSync(`${checkout}test/release/releases.json`, "utf8")),
+  ).at(-1);
+  if (!has(`frond:${commit}`))
+    await shell(`git archive "$1" | ${build} --tag=frond:$1 -`, [commit]);
   await shell(`docker ${HOST} tag frond:$1 frond:previous`, [commit]);
 }
 

@@ -200,31 +200,41 @@ for (const [path, creds] of [
   ["data", "/data/site.creds"],
   ["./store", "/site.creds"],
 ] as const)
-  test(`store_dir ${path} stays where the previous release had it, with ${creds}`, options, async (t) => {
-    const files = {
-      "/leaf.conf": config(store(path), remote('credentials: "site.creds"')),
-      [creds]: CREDS,
-    };
-    const on = (data: string) => ({ command: NAMED, mounts: { "/data": data, ...files } });
-    const [old, fresh] = [volume(), volume()];
-    await during(t, { ...on(old), isOld: true }, stores(1), spools);
-    await during(t, on(old), stores(2), await hubReceives(t));
+  test(
+    `store_dir ${path} stays where the previous release had it, with ${creds}`,
+    options,
+    async (t) => {
+      const files = {
+        "/leaf.conf": config(store(path), remote('credentials: "site.creds"')),
+        [creds]: CREDS,
+      };
+      const on = (data: string) => ({ command: NAMED, mounts: { "/data": data, ...files } });
+      const [old, fresh] = [volume(), volume()];
+      await during(t, { ...on(old), isOld: true }, stores(1), spools);
+      await during(t, on(old), stores(2), await hubReceives(t));
 
-    await during(t, on(fresh), stores(1));
-    ok(existsSync(`${folderOf(fresh)}/${path}/jetstream`));
-    await during(t, { ...on(fresh), isOld: true }, stores(2));
-  });
+      await during(t, on(fresh), stores(1));
+      ok(existsSync(`${folderOf(fresh)}/${path}/jetstream`));
+      await during(t, { ...on(fresh), isOld: true }, stores(2));
+    },
+  );
 
 test("a store in /data stays beside one of nats-server, with a warning", options, async (t) => {
   const data = ownedBy(1000, await storeOfNatsServer(t));
-  const at = (path: string) => ({ command: NAMED, mounts: { "/leaf.conf": config(store(path)), "/data": data } });
+  const at = (path: string) => ({
+    command: NAMED,
+    mounts: { "/leaf.conf": config(store(path)), "/data": data },
+  });
   await during(t, at("/data/data"), stores(1), stores(2));
   match(await during(t, at("data"), stores(3)), /WRN.*"\/data\/data", not "\/data"/);
 });
 
 test("an empty store in /data stays beside a store of root, with a warning", options, async (t) => {
   const volumes = { "/data": volume(), "/store": await storeOfNatsServer(t) };
-  const at = (path: string) => ({ command: NAMED, mounts: { "/leaf.conf": config(store(path)), ...volumes } });
+  const at = (path: string) => ({
+    command: NAMED,
+    mounts: { "/leaf.conf": config(store(path)), ...volumes },
+  });
   await during(t, at("/data/store"));
   match(await during(t, at("store"), stores(1)), /WRN.*"\/data\/store", not "\/store"/);
 });

@@ -117,15 +117,18 @@ export class RouteDial {
     const tls = routes.options?.tls ?? null;
     // A name may stand for several members. Every second attempt looks it up, in case the member has moved.
     const reached = this.attempts % 2 === 1 ? routes.reachedHost(this.target) : undefined;
-    const opening = routes.connector.connect({ ...url, host: reached ?? url.host }, {
-      timeoutMs: DIAL_TIMEOUT,
-      signal,
-      avoid: new Set([...routes.addressesToSelf(), ...this.#ownAddresses]),
-      resolved: (where) => {
-        this.#dialled = where;
-        routes.log("debug", "", `Trying to connect to route on ${this.address} (${where})`);
+    const opening = routes.connector.connect(
+      { ...url, host: reached ?? url.host },
+      {
+        timeoutMs: DIAL_TIMEOUT,
+        signal,
+        avoid: new Set([...routes.addressesToSelf(), ...this.#ownAddresses]),
+        resolved: (where) => {
+          this.#dialled = where;
+          routes.log("debug", "", `Trying to connect to route on ${this.address} (${where})`);
+        },
       },
-    });
+    );
     const retried = opening.then((opened) => {
       if (opened === null && this.#mayMove) throw new Error(RESOLVES_TO_SELF);
       return opened;

@@ -120,13 +120,10 @@ below(
       store: { id: "c" },
       problems: [{ code: "results_denied", text: "may not" }],
     });
-    match(
-      (await o.fleet.request("*", "valve", "", ID)).warnings.join("\n"),
-      /--fleet": c/,
-    );
-    for (const name of "ac") await o.take(name);
+    match((await o.fleet.request("*", "valve", "", ID)).warnings.join("\n"), /--fleet": c/);
+    for (const name of "abc") await o.take(name);
     await o.status("a", { store: { id: "new" } });
-    await o.has("x", { a: "lost", b: "waiting", c: "unknown" });
+    await o.has("x", { a: "lost", b: "queued", c: "unknown" });
     await until(
       "the warning",
       async () => (await o.fleet.list()).devices[0]?.problems[0]?.code === "store_changed",

@@ -62,11 +62,15 @@ async function predict(exam: Examination, file: string, unit: Unit | null): Prom
   // The unit has a temporary folder of its own.
   if (isTemporary && unit !== null) return;
   if (isTemporary)
-    exam.add("warning", ["jetstream"], [
-      `jetstream has no store_dir, and uses ${path}`,
-      "a reboot may empty the temporary folder",
-      "stop the server, move that folder to a lasting one, and set store_dir to its new parent",
-    ]);
+    exam.add(
+      "warning",
+      ["jetstream"],
+      [
+        `jetstream has no store_dir, and uses ${path}`,
+        "a reboot may empty the temporary folder",
+        "stop the server, move that folder to a lasting one, and set store_dir to its new parent",
+      ],
+    );
   if (!checkFolder(exam, at, resolve(path), unit)) return;
   const failure = await predictJetStreamStart(options);
   if (failure !== null) exam.add("error", at, [`Can't start JetStream: ${failure}`, NO_START, ""]);
