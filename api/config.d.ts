@@ -747,6 +747,8 @@ interface Options extends Readonly<Limits> {
     readonly resolverPinnedAccounts: readonly string[];
     /** A file gives `resolverPinnedAccounts` as an empty list, which admits no account. */
     readonly pinsNoAccount?: boolean;
+    /** A list of users is written but empty, and there is no other login. The server admits no client. */
+    readonly listsNoUser?: boolean;
     readonly defaultSentinel: string | null;
     readonly proxies: ProxiesOptions | null;
     readonly tls: TlsOptions | null;
@@ -796,7 +798,7 @@ interface TlsOptions {
     readonly insecure: boolean;
     /** null means 2 s. */
     readonly timeout: Millis | null;
-    /** IANA names. An empty list uses the platform's defaults. */
+    /** IANA names. An empty list means the secure suites, or with `allowInsecureCipherSuites` the platform's. */
     readonly cipherSuites: readonly string[];
     readonly allowInsecureCipherSuites: boolean;
     readonly curvePreferences: readonly string[];
@@ -1012,8 +1014,6 @@ interface ServerUrl {
     readonly path: string;
     /** The URL as configured, with the default port added. */
     readonly text: string;
-    /** `user` holds the remote's `token` option, and was not written in the URL. */
-    readonly hasTokenOption?: boolean;
 }
 interface WebSocketOptions {
     readonly host: string;
@@ -1284,11 +1284,11 @@ declare function allNkeys(options: Pick<Options, "authorization" | "accounts">):
 /** Returns every reason why a server cannot start with these options, the most relevant first. */
 declare function validateOptions(options: Options): readonly string[];
 
-/** A key that identifies a remote by its URLs, account and credentials. */
-declare function remoteIdentity(remote: LeafRemoteOptions): string;
-
 /** Returns null for a malformed URL. `defaultPort` fills in a missing port. */
 declare function parseServerUrl(input: string, defaultPort: number): ServerUrl | null;
+
+/** A key that identifies a remote by its URLs, account and credentials. */
+declare function remoteIdentity(remote: LeafRemoteOptions): string;
 
 interface OptionDescription {
     readonly name: string;

@@ -619,11 +619,13 @@ interface TlsInput {
     /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket` and `mqtt`. */
     readonly timeout?: number | string | null | undefined;
     /**
-     * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure
-     * suites.
+     * IANA names of the cipher suites to offer. The default is the secure suites, as in nats-server.
      */
     readonly cipherSuites?: readonly string[] | undefined;
-    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
+    /**
+     * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
+     * `false`.
+     */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
     readonly curvePreferences?: readonly string[] | undefined;
@@ -653,7 +655,10 @@ interface LeafNodesInput {
      * Default: `0`.
      */
     readonly port?: number | undefined;
-    /** Credentials for incoming leaf nodes. By default they authenticate like clients. */
+    /**
+     * Credentials for incoming leaf nodes. A change needs a restart. By default they authenticate
+     * like clients, whose users a reload can change.
+     */
     readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
     /** The servers to which this server connects as a leaf node. */
     readonly remotes?: readonly RemoteOptionsInput[] | undefined;
@@ -1201,9 +1206,8 @@ interface RemoteOptionsInput {
     /** An HTTP proxy for this remote, with any kind of URL. */
     readonly proxy?: ProxyInput | null | undefined;
     /**
-     * `false` sends a token only as `auth_token`. `true` also sends it as the user name, which a hub
-     * may log. If it is not set, a URL's token is sent as both, and `token` tries each form. Only
-     * Frond.
+     * `true` also sends a token as the user name, which a `nats-server` hub logs if it refuses the
+     * login. `false` never does. If it is not set, only a Frond hub gets both. Only Frond.
      */
     readonly tokenAsUser?: boolean | null | undefined;
     /**
@@ -1379,11 +1383,13 @@ interface ClusterTlsInput {
     /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket` and `mqtt`. */
     readonly timeout?: number | string | null | undefined;
     /**
-     * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure
-     * suites.
+     * IANA names of the cipher suites to offer. The default is the secure suites, as in nats-server.
      */
     readonly cipherSuites?: readonly string[] | undefined;
-    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
+    /**
+     * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
+     * `false`.
+     */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
     readonly curvePreferences?: readonly string[] | undefined;
@@ -2074,8 +2080,8 @@ interface AttachOptions {
     /**
      * Checks the upgrade request, for example by its cookies or headers. Return `true` to continue
      * with the NATS server's own authentication, or an identity to log the connection in as that
-     * user. Any other result is answered with 401. Browsers send cookies from any page, so if you use
-     * cookies, also set `websocket: { sameOrigin: true }` or `allowedOrigins`.
+     * user. Any other result is answered with 401. The request has no cookies if it comes from a page
+     * of another host, unless `websocket: { allowedOrigins }` lists that page.
      */
     readonly authenticate?: UpgradeCheck | undefined;
     /**

@@ -16,9 +16,7 @@ async function token() {
 function mount() {
   const mounted = new AbortController();
   const starting = startLeaf({
-    remotes: [
-      { ...hub, token, tokenAsUser: false, disabled: isOffline(), spool: { subjects: "notes.>" } },
-    ],
+    remotes: [{ ...hub, token, disabled: isOffline(), spool: { subjects: "notes.>" } }],
   });
   starting.then(
     (leaf) => mounted.signal.aborted || showNotes(leaf, mounted.signal),

@@ -51,6 +51,12 @@ const URLS = list<ServerUrl>({
   },
 });
 
+/** One wss:// URL gives TLS to all, and the browser takes that from the scheme. */
+const secured = (urls: ServerUrl[]): ServerUrl[] =>
+  urls.some(({ scheme }) => scheme === "wss")
+    ? urls.map((url) => ({ ...url, scheme: "wss", text: url.text.replace(/^ws:/i, "wss:") }))
+    : urls;
+
 const RULES = list<string>({
   expected: "a subject without {{account-hash()}}",
   read: (value) => SUBJECTS.read([value])?.find((subject) => !subject.includes("{{")),
@@ -76,7 +82,7 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
     const fields: Fields = new Fields(input, path);
     if (fields.get("fleet", either<boolean, object>(FLAG, OBJECT)))
       fields.fail("fleet", "frond/browser does not support fleet; use a leaf node on Node.js");
-    const urls = [fields.get("url", URLS) ?? [], fields.get("urls", URLS) ?? []].flat();
+    const urls = secured([fields.get("url", URLS) ?? [], fields.get("urls", URLS) ?? []].flat());
     const login = readLogin(fields);
     const spool = fields.get("spool", OBJECT);
     const remote: LeafRemoteOptions = {

@@ -26,6 +26,7 @@ import { permissions } from "./tables/permissions.ts";
 import { takesFractions } from "./tables/quantities.ts";
 import { mergeTrees } from "./merge.ts";
 import { findMistakes } from "./mistakes/find.ts";
+import { emptyUserList } from "./mistakes/logins.ts";
 import { problemOf } from "./mistakes/mistake.ts";
 import { syntaxAdvice } from "./mistakes/syntax.ts";
 import { ConfigPlaces } from "./source-positions.ts";
@@ -284,6 +285,8 @@ function finish(
   const isPinnedByFile = origin.places.node("resolverPinnedAccounts")?.path === null;
   if (isPinnedByFile && draft.resolverPinnedAccounts.length === 0) draft.pinsNoAccount = true;
   else if (draft.pinsNoAccount === true) draft.pinsNoAccount = false;
+  if (emptyUserList(origin.places) !== null) draft.listsNoUser = true;
+  else delete draft.listsNoUser;
   const options = deepFreeze(draft);
   return {
     options,

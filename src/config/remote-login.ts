@@ -33,7 +33,6 @@ export function withLogin(url: ServerUrl, login: RemoteLogin): ServerUrl {
     ...url,
     user,
     password,
-    hasTokenOption: typeof login.token === "string",
     text: `${url.scheme}://${userinfo}${host}:${url.port}${url.path}`,
   };
 }

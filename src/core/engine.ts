@@ -35,7 +35,6 @@ import { failed } from "./runtime/failure.ts";
 import { drained, flushAll } from "./runtime/output/flush.ts";
 import { Output } from "./runtime/output/output.ts";
 import { refuse, sendUtf8 } from "./runtime/output/send.ts";
-import { CipherWarnings } from "./runtime/log/cipher-warnings.ts";
 import { mayLog } from "./runtime/log/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
@@ -88,7 +87,6 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
   readonly internal: InternalLinks;
   readonly protocols: Protocols;
   readonly #input: Input;
-  readonly #ciphers = new CipherWarnings();
   /** The link whose input this call is about. */
   #producer: Link | null = null;
   /** Whether a driver call is in progress (`exception-guard.ts`), and the link that it is opening. */
@@ -147,7 +145,6 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     this.opening = link;
     this.links.set(id, link);
     watchDeadlines(this, link);
-    this.#checkCipher(link);
     this.#protocolOf(link).opened(link, place, remote);
     this.limits.preAuth.chargeHandshake(link, place.headerBytes);
     this.flush();
@@ -230,15 +227,9 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     if (link === undefined) return;
     this.now = now;
     link.tls = tls;
-    this.#checkCipher(link);
     this.#protocolOf(link).tlsEstablished(link);
     this.limits.preAuth.chargeHandshake(link);
     this.flush();
-  }
-
-  #checkCipher(link: Link): void {
-    const warning = link.tls && this.#ciphers.warningFor(link.tls.cipher, this.now);
-    if (warning !== null) this.log("warn", link, warning);
   }
 
   /**

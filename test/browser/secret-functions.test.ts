@@ -1,6 +1,8 @@
 /** A remote's `token`, `password` and `credentials` as functions, in Node and in `frond/browser`. */
 import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { test, type TestContext } from "node:test";
 import { WebSocket } from "ws";
 import { type LeafRemoteInput, type RemoteSnapshot, startLeaf } from "../../src/browser/index.ts";
@@ -13,6 +15,7 @@ import { until } from "../server/peers.ts";
 
 Object.assign(globalThis, { WebSocket });
 
+const TLS_HANDSHAKE = 0x16;
 const LINKED = { links: true, timeout: 120_000 };
 const PLATFORMS = {
   Node: (remote: LeafRemoteInput, reconnect: number | string = 5) =>
@@ -47,6 +50,19 @@ for (const [platform, startOne] of Object.entries(PLATFORMS)) {
     t.after(() => leaf.stop());
     return leaf;
   };
+
+  test(`${platform}: a ws:// URL beside a wss:// one gets no login without TLS`, async (t) => {
+    let first: unknown;
+    const listener = createServer((socket) => {
+      socket.on("error", () => {}).once("data", (bytes) => (first ??= bytes[0]));
+    });
+    await once(listener.listen(0, "127.0.0.1"), "listening");
+    t.after(() => listener.close());
+    const at = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+    await start(t, { urls: [`ws://${at}`, `wss://${at}/other`], noRandomize: true, token: "t" });
+    await until("the first byte", () => first !== undefined);
+    equal(first, TLS_HANDSHAKE);
+  });
 
   test(`${platform}: the token function is called before each attempt`, async (t) => {
     const url = await hubUrl(t, { authorization: { token: "fresh" } });

@@ -34,6 +34,17 @@ test("a subscriber gets no message that arrived in clear text before TLS", async
   equal((await messages.next()).value.string(), "real");
 });
 
+test("a client ignores the addresses in an INFO that precedes TLS", async (t) => {
+  const issuer = issue({ subject: "/CN=ca" });
+  const certificate = issue({ subject: "/CN=hub", altNames: ["IP:127.0.0.1"], issuer });
+  const { server } = await start(t, { tls: { ...saved(certificate), ...PATIENT } });
+  const forge = (info: object) => infoLine({ ...info, connect_urls: ["127.0.0.1:1"] });
+  const servers = await infoProxy(t, server.clientUrl, forge);
+  const nc = await connectOverTcp({ servers, tls: { caFile: saved(issuer).certFile } }, {});
+  t.after(() => nc.close());
+  deepEqual([nc.info?.tls_required, nc.info?.connect_urls], [true, undefined]);
+});
+
 slowTest("a secure URL or a TLS flag holds for every connection of a command", async (t) => {
   const issuer = issue({ subject: "/CN=ca" });
   const ca = saved(issuer).certFile;
@@ -63,6 +74,7 @@ slowTest("a secure URL or a TLS flag holds for every connection of a command", a
     [`tls://${hub} latency --server-b ${plain}`, 1, 0],
     [`${plain} latency --server-b tls://${hub}`, 1, 0],
     [`${hub},ws://${ws} fleet`, 0, 0],
+    [`ssl://${plain} pub a b`, 1, 0],
     [`${plain} --tlscert CA pub a b`, 1, 0],
     [`${plain} --tlskey CA pub a b`, 1, 0],
     [`wss://${down},${ws} pub a b`, 1, 0],

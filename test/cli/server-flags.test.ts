@@ -93,7 +93,7 @@ const OVERRIDES: readonly (readonly [readonly string[], object])[] = [
   [["--tls=false"], { tls: null }],
   [
     ["--tls", "--tlscert", "c", "--tlskey", "k"],
-    { tls: { cert_file: "c", key_file: "k", verify: false } },
+    { tls: { cert_file: "c", key_file: "k", verify: undefined } },
   ],
   [
     ["--tlsverify", "--tlscert", "c", "--tlskey", "k", "--tlscacert", "a"],
@@ -108,7 +108,6 @@ const OVERRIDES: readonly (readonly [readonly string[], object])[] = [
         routes: ["nats://a:1", "nats://b:2"],
         host: "h",
         port: -1,
-        authorization: { user: "", password: "" },
       },
     },
   ],
@@ -208,4 +207,22 @@ test("--mqtt listens on the clients' interface, and brings a store unless -js na
   assert.deepEqual(load("--mqtt", "-a", "127.0.0.1"), ["127.0.0.1", 1883, true, true]);
   assert.deepEqual(load("--mqtt", "-js"), ["0.0.0.0", 1883, true, false]);
   assert.deepEqual(load("--mqtt=false"), [undefined, undefined, false, false]);
+});
+
+slowTest("a flag turns off no protection of the file, unless it names that protection", () => {
+  const { folder, ca, serverCert, serverKey, otherCert, otherKey } = makeCertificates();
+  const file = join(folder, "verify.conf");
+  writeFileSync(
+    file,
+    `tls { cert_file: '${serverCert}', key_file: '${serverKey}', ca_file: '${ca}', verify: true, min_version: "1.3" }
+    cluster { name: c, port: 6222, authorization { user: r, password: pw } }
+    authorization { token: t }`,
+  );
+  const load = (...args: string[]) =>
+    new OptionsSource(file, overridesOf(parseFlags(args)), nodeHost()).load().options;
+  const pair = ["--tlscert", otherCert, "--tlskey", otherKey];
+  assert.deepEqual(load(...pair).tls, { ...load().tls, certFile: otherCert, keyFile: otherKey });
+  assert.equal(load(...pair, "--tlsverify=false").tls?.verify, false);
+  assert.equal(load("--cluster", "nats://0.0.0.0:6223").cluster?.authorization?.user, "r");
+  assert.throws(() => load("--auth", ""), /token is unset or empty/);
 });

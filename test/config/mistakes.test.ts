@@ -247,23 +247,9 @@ test("Frond's own options report a wrong type without Go's type names", () => {
   }
 });
 
-test("a remote's scheme that only suggests TLS is reported, without the password", () => {
-  const withUrl = (url: string, more = "") => `leafnodes { remotes: [ { ${url}, ${more} } ] }`;
-  for (const scheme of ["https", "SSL", "mqtts", "nats+tls"]) {
-    const warning = onlyWarning(withUrl(`urls: ["tls://a:1", "${scheme}://u:s3cret@b:1"]`));
-    assert.ok(warning.includes(`${scheme.toLowerCase()}:// does not enable TLS`), warning);
-    assert.ok(!warning.includes("s3cret"));
-  }
-  assert.match(onlyWarning(withUrl('url: "https://hub:1"')), /plain text.*write tls:\/\//);
-  assert.deepEqual(warningsOf(withUrl('url: "https://hub:1"', "tls { timeout: 2 }")), []);
-  for (const scheme of ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"])
-    assert.deepEqual(warningsOf(withUrl(`url: "${scheme}://hub:1"`)), []);
-});
-
-test("a tls:// route or gateway needs a tls block, and ws:// does not belong beside wss://", () => {
+test("a tls:// route or gateway needs a tls block", () => {
   const gateway = (inner: string, outer = "") =>
     `gateway { name: a, port: 7222, ${outer} gateways: [{ name: b, ${inner} }] }`;
-  const leaf = (urls: string) => `leafnodes { remotes: [{ TLS urls: [${urls}] }] }`;
   for (const [text, expected] of [
     [
       'cluster { TLS port: 6222, routes: ["nats://a:1", "tls://u:s3cret@b:1", "tls://c:1"] }',
@@ -271,12 +257,10 @@ test("a tls:// route or gateway needs a tls block, and ws:// does not belong bes
     ],
     [gateway('TLS url: "Tls://b:1"'), /this gateway .* to gateway/],
     [gateway('urls: ["tls://b:1"]', "TLS"), /this gateway .* to gateway/],
-    [leaf('"wss://a", "ws://u:s3cret@b"'), /mixes wss:\/\/ and ws:\/\//],
   ] as const) {
     const warning = onlyWarning(text.replace("TLS", ""));
     assert.match(warning, expected);
     assert.ok(!warning.includes("s3cret"));
     assert.deepEqual(warningsOf(text.replace("TLS", "tls { timeout: 2 },")), []);
   }
-  assert.deepEqual(warningsOf(leaf('"ws://a", "ws://b"').replace("TLS", "")), []);
 });

@@ -4,7 +4,9 @@
  */
 import { canonicalJson } from "../language/digest.ts";
 import type { ConfigNode, ConfigValue } from "../language/value.ts";
+import { LOGIN } from "./logins.ts";
 import type { Mistake } from "./mistake.ts";
+import { entriesOf, hasValue, isSet } from "./nodes.ts";
 
 type Entries = ReadonlyMap<string, ConfigNode>;
 type Entry = readonly [key: string, node: ConfigNode];
@@ -13,6 +15,10 @@ type Entry = readonly [key: string, node: ConfigNode];
 const PORT_OF_ADDRESS = { listen: "port", http: "http_port", https: "https_port" };
 /** The most dropped keys that one message names. */
 const MAX_NAMED = 5;
+/** The keys that restrict who may connect, or what a connection may do. */
+const RESTRICTION =
+  /^(?:tls|verify\w*|pinned_certs|same_origin|allowed_(?:origins|connection_types)|(?:default_)?permissions?|pub(?:lish)?|sub(?:scribe)?|allow|deny|(?:allow|deny)_(?:im|ex)ports?|frond\.(?:confine|save_revocations))$/i;
+const LISTENER = /^(?:leaf|leafnodes|websocket|ws|mqtt|cluster|gateway)$/i;
 
 /** Checks the keys of one map. `nameOf` gives one name for all spellings of a key. */
 export function repeatedKeys(entries: Entries, nameOf: (key: string) => string): Mistake[] {
@@ -35,18 +41,36 @@ function replacement([oldKey, old]: Entry, [key, node]: Entry): Mistake | null {
   // A variable may get a new value after it was used.
   if (old.usedVariable || !drops(old, node)) return null;
   const replaces = `${key} replaces ${oldKey === key ? "the one" : oldKey} ${whereIs(old, node)}`;
+  const at = { place: node, ...(dropsProtection(key, old, node) && { isRefused: true as const }) };
   if (old.value.kind === "map") {
     const keys = droppedKeys(old.value.entries, node);
     const named = keys.slice(0, MAX_NAMED).join(", ") + (keys.length > MAX_NAMED ? ", …" : "");
     const fix = `merge both into one ${key} block`;
-    return { place: node, problem: `${replaces} and drops its ${named}`, fix };
+    return { ...at, problem: `${replaces} and drops its ${named}`, fix };
   }
   if (old.value.kind === "array" || node.value.kind === "array" || /^urls?$/i.test(key)) {
     const fix = `put all entries into one ${key} list`;
-    return { place: node, problem: `${replaces} and drops its entries`, fix };
+    return { ...at, problem: `${replaces} and drops its entries`, fix };
   }
-  return { place: node, problem: `${replaces}, which has no effect`, fix: "keep only one of them" };
+  return { ...at, problem: `${replaces}, which has no effect`, fix: "keep only one of them" };
 }
+
+/** Whether `node` lacks a login, a restriction or a denied subject that `old` has. */
+function dropsProtection(key: string, old: ConfigNode, node: ConfigNode): boolean {
+  if (/^deny(?:_(?:im|ex)ports?)?$/i.test(key)) return drops(old, node);
+  if (LISTENER.test(key) && !hasValue(node, /^(?:port|listen)$/i)) return false;
+  if (hasLogin(old) && !hasLogin(node)) return true;
+  const kept = new Map(entriesOf(node).map(([name, member]) => [name.toLowerCase(), member]));
+  return entriesOf(old).some(([name, member]) => {
+    if (member.usedVariable || !isSet(member)) return false;
+    const successor = kept.get(name.toLowerCase());
+    return successor ? dropsProtection(name, member, successor) : RESTRICTION.test(name);
+  });
+}
+
+/** Lists are not searched, so the login of a remote does not count. */
+const hasLogin = (block: ConfigNode): boolean =>
+  hasValue(block, LOGIN) || entriesOf(block).some(([, member]) => hasLogin(member));
 
 /** Whether something that `old` says is missing from `node`. */
 function drops(old: ConfigNode, node: ConfigNode): boolean {

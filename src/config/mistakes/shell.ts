@@ -22,7 +22,10 @@ export function shellAdvice(text: string, { key, name, label }: Setting): Advice
   // A password may look like a variable by chance, so no part of it is shown.
   const isSecret = isSecretKey(key);
   const variable = isSecret || !/^\$\{?\w+\}?$/.test(text) ? "NAME" : (braced ?? bare);
+  // Anybody can guess a login that is only the name of a variable.
+  const isGuessable = /^(?:token|pass(?:word)?)$/.test(name) && /^\$\{?\w+\}?$/.test(text);
   return {
+    ...(isGuessable && { isRefused: true }),
     problem: `${isSecret ? `the value of ${key}` : `${key} ${quote(text)}`} is taken literally, because variables are not expanded inside a text`,
     fix: `put the whole value into one variable, and write $${variable} without quotes`,
     isOmittedBesideErrors: true,

@@ -165,7 +165,10 @@ export function subjectAdvice(written: string, { key, name, label }: Setting): A
       .replaceAll(NAME_MASK, "{{name()}}");
   const meant = subjects.filter(isValidSubject).map((subject) => quote(unmask(subject)));
   const spelling = meant.length > 1 ? `[${meant.join(", ")}]` : meant[0];
+  // A deny entry that misses its subjects leaves them open. A name with a slash may be meant as it is.
+  const isIdle = name.startsWith("deny") && (reason !== MQTT_LEVELS.reason || /[*>]$/.test(text));
   return {
+    ...(isIdle && { isRefused: true }),
     problem: `${quote(text)} in ${key} is taken literally, because ${reason}`,
     fix: `write ${spelling ?? 'a subject such as "telemetry.>"'}`,
   };

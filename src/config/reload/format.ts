@@ -32,9 +32,8 @@ export function authorizationDifference(
   if ((old?.password ?? "") !== (next?.password ?? "")) {
     return line("Password", showSecret(old?.password), showSecret(next?.password));
   }
-  const names = (block: typeof old): string => showOption(block?.users.map(({ user }) => user));
   if (JSON.stringify(old?.users ?? []) !== JSON.stringify(next?.users ?? [])) {
-    return line("Users", names(old), names(next));
+    return `field "Users": ${userChanges(old?.users ?? [], next?.users ?? [])}`;
   }
   if ((old?.nkey ?? "") !== (next?.nkey ?? "")) {
     return line("Nkey", old?.nkey ?? "", next?.nkey ?? "");
@@ -49,5 +48,23 @@ export function authorizationDifference(
   if ((old?.account ?? "") !== (next?.account ?? "")) {
     return line("Account", old?.account ?? "", next?.account ?? "");
   }
-  return line("Authorization", "", "");
+  return 'field "Authorization" has changed';
+}
+
+type LeafUsers = LeafAuthorizationOptions["users"];
+
+/** Names the first user that differs, and how. */
+function userChanges(old: LeafUsers, next: LeafUsers): string {
+  const before = new Map(old.map((entry) => [entry.user, entry]));
+  for (const entry of next) {
+    const [earlier, name] = [before.get(entry.user), JSON.stringify(entry.user)];
+    if (earlier === undefined) return `the user ${name} is new`;
+    if (earlier.password !== entry.password) return `the password of ${name} has changed`;
+    if (JSON.stringify(earlier) !== JSON.stringify(entry)) return `the user ${name} has changed`;
+    before.delete(entry.user);
+  }
+  const [removed] = before.keys();
+  return removed === undefined
+    ? "their order has changed"
+    : `the user ${JSON.stringify(removed)} was removed`;
 }

@@ -24,6 +24,9 @@ const WORDING: Wording<LeafNodesOptions> = {
   compression: { show: (o) => showCompression(o.compression) },
 };
 
+const LOGIN_ADVICE =
+  "A change of leafnodes.authorization needs a restart. A reload can change the users of the top-level authorization or of an account";
+
 export function diffLeafNodes(before: LeafNodesOptions, after: LeafNodesOptions): OptionsDiff {
   const changes: OptionChange[] = [];
   const log: string[] = [];
@@ -38,7 +41,7 @@ export function diffLeafNodes(before: LeafNodesOptions, after: LeafNodesOptions)
     if (!one.isHot) {
       const what =
         one.member === "authorization"
-          ? authorizationDifference(before.authorization, after.authorization)
+          ? `${authorizationDifference(before.authorization, after.authorization)}. ${LOGIN_ADVICE}`
           : `field "${one.field}": old=${one.old}, new=${one.next}`;
       refusals.push(`${UNSUPPORTED} LeafNode: ${what}`);
     } else if (one.member === "spools") {

@@ -147,7 +147,7 @@ const monitorListen = (port: "httpPort" | "httpsPort", doc: string): Directive<O
 // A reload logs changes in row order, so these two rows go where nats-server has them.
 const { write_deadline, max_producer_stall, ...SIZE_LIMITS } = LIMIT_ROWS;
 
-export const OPTIONS = defineSchema<Options, "httpHost" | "pinsNoAccount">({
+export const OPTIONS = defineSchema<Options, "httpHost" | "pinsNoAccount" | "listsNoUser">({
   name: "options",
   computed: { httpHost: null },
   directives: {

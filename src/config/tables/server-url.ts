@@ -43,3 +43,7 @@ function splitUserinfo(userinfo: string | undefined): [(string | null)?, string?
     return [];
   }
 }
+
+/** Whether a URL's scheme names TLS: `tls` and `wss`, but also `https`, `ssl`, `mqtts` or `nats+tls`. */
+export const asksForTls = (scheme: string): boolean =>
+  /s$|ssl|tls|secure/.test(scheme) && !/(?:^|\W)(?:nats|ws)$/.test(scheme);

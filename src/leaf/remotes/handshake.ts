@@ -21,6 +21,7 @@ import { date } from "../runtime/clock.ts";
 import type { Connection } from "../runtime/connection.ts";
 import { TLS_TIMEOUT } from "../runtime/engine-options.ts";
 import type { Upgrade } from "../runtime/platform.ts";
+import { dialsWithTls } from "./remote-tls.ts";
 
 /** The upgrade times out this much before the wait for INFO, so that the log names the upgrade. */
 const UPGRADE_MARGIN = 20;
@@ -119,7 +120,7 @@ export class Handshake {
     const { link, wire } = this.#connection;
     if (link === null) return;
     const { options, url } = this.#attempt;
-    if (options.proxy !== null && options.tls === null && url.scheme !== "tls") {
+    if (options.proxy !== null && !dialsWithTls(options, url)) {
       this.#fail(link, PROXY_TLS_MISMATCH, "tls", "TLS Handshake Failure");
       return;
     }

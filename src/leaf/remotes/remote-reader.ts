@@ -5,6 +5,7 @@ import {
   mistakeWarnings,
   type Options,
   optionsFromObject,
+  refuseIdleProtections,
   type RemoteOptionsInput,
   validateOptions,
 } from "../../config/index.ts";
@@ -29,6 +30,7 @@ export function remoteReader(
       const leafnodes = { ...server.options.leafnodes, remotes: [remote] };
       const faults = validateOptions({ ...server.options, leafnodes });
       if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
+      refuseIdleProtections(origin.places);
       warn?.(mistakeWarnings(origin.places));
       return remote;
     },

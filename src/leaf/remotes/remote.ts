@@ -25,7 +25,8 @@ import { RemoteHistory } from "./history.ts";
 import type { RemoteHost } from "./host.ts";
 import type { Ending } from "./link-ending.ts";
 import { Renewal } from "./renewal.ts";
-import { TOKEN_ADVICE, TokenLogin } from "./token-login.ts";
+import { dialsWithTls } from "./remote-tls.ts";
+import { TOKEN_ADVICE } from "./token-login.ts";
 
 /** How often a refused remote looks whether its credentials file has changed. */
 const LOGIN_CHECK_INTERVAL: Millis = 2000;
@@ -38,7 +39,6 @@ export class Remote extends RemoteHistory {
   /** Added through the library, so a reload keeps it. */
   addedByProgram = false;
   connector: Connector;
-  readonly tokenLogin = new TokenLogin();
   /** A hub has required TLS, so later connections use it. */
   isTlsRequired = false;
   /** The discovered addresses go back to a link without TLS, so the network may have chosen them. */
@@ -196,11 +196,7 @@ export class Remote extends RemoteHistory {
     const hasTlsBlock = this.options.tls !== null;
     // A link without TLS can outlast the reload that adds the block.
     if (hasTlsBlock && this.#dialling.current?.checkedName === "") return;
-    this.#isFromClearText ||= !(
-      hasTlsBlock ||
-      this.isTlsRequired ||
-      /^(?:tls|wss)$/.test(url.scheme)
-    );
+    this.#isFromClearText ||= !(dialsWithTls(this.options, url) || this.isTlsRequired);
     this.#dialling.addresses.discovered(hosts, url);
   }
 
@@ -247,7 +243,6 @@ export class Remote extends RemoteHistory {
   /** This remote's link has completed its handshake. */
   ready(link: Link): void {
     this.#dialling.ready(link);
-    this.tokenLogin.linkUp(link);
     this.#loginCheck.cancel();
     const secrets = this.#dialling.current?.secrets;
     if (this.options.secrets !== undefined && secrets !== undefined) this.#renewal.linkUp(secrets);
@@ -268,10 +263,7 @@ export class Remote extends RemoteHistory {
     if (attempt === undefined || this.#dialling.current !== null) return;
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     const isDue = this.#renewal.linkClosed(link.leaf?.lastError ?? "");
-    const hasOtherForm = this.tokenLogin.linkClosed(link, this.#host.platform.clock.now());
-    if (this.tokenLogin.wasRefused) this.#advise(attempt.address.text, TOKEN_ADVICE);
-    if (hasOtherForm || (isDue && this.options.secrets !== undefined))
-      this.#dialling.dialAgain(attempt.address);
+    if (isDue && this.options.secrets !== undefined) this.#dialling.dialAgain(attempt.address);
   }
 
   otherLinkClosed(link: Link): void {
@@ -280,7 +272,8 @@ export class Remote extends RemoteHistory {
     if (this.link === null) this.redial();
   }
 
-  #failed({ address, url, link, hasAnswered, upSince }: Attempt, { cause, error }: Ending): void {
+  #failed(attempt: Attempt, { cause, error }: Ending): void {
+    const { address, url, link, hasAnswered, upSince } = attempt;
     const failure = {
       cause,
       error,
@@ -298,7 +291,12 @@ export class Remote extends RemoteHistory {
       this.#loginCheck.every(LOGIN_CHECK_INTERVAL);
     }
     // An address at which a hub has answered is the right one.
-    const advice = address.hasAnswered ? null : wrongPortAdvice(failure, isWebSocketUrl(url));
+    const ofPort = address.hasAnswered ? null : wrongPortAdvice(failure, isWebSocketUrl(url));
+    const mayBeName =
+      attempt.hasHiddenToken &&
+      this.options.tokenAsUser !== false &&
+      /authorization violation/i.test(link?.leaf?.lastError ?? "");
+    const advice = mayBeName ? TOKEN_ADVICE : ofPort;
     if (advice !== null) this.#advise(address.text, advice);
     const said = linkError(failure, advice);
     this.lastErrorText = said.text;

@@ -8,6 +8,7 @@ import {
   loadConfig,
   type LoadedOptions,
   type Options,
+  refuseIdleProtections,
   validateOptions,
 } from "../../config/index.ts";
 import { loadNatsServerConfig } from "../../config/load.ts";
@@ -39,6 +40,7 @@ export function loadPacked(
   const positions = new OfficePositions(files, sources);
   try {
     const loaded = (kind === "member" ? loadNatsServerConfig : loadConfig)(host, SERVER_CONF);
+    refuseIdleProtections(loaded.origin.places);
     const allowed = kind === "member" && clusteringFault(loaded.options);
     const fault = validateOptions(loaded.options).find((one) => one !== allowed);
     if (fault !== undefined)

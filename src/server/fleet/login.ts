@@ -4,7 +4,6 @@ import type { LeafRemoteOptions, Options, ServerUrl } from "../../config/index.t
 import type { Credentials } from "../../core/index.ts";
 import type { LeafPlatform } from "../../leaf/runtime/platform.ts";
 import { credentialsInUrl } from "../../leaf/remotes/credentials.ts";
-import { PLACEHOLDER } from "../../leaf/remotes/token-login.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 
 const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");
@@ -29,11 +28,7 @@ export function loginOf({
 }: Partial<Credentials>): DeviceLogin {
   const { name, sub, exp } = unverifiedClaims(jwt) ?? {};
   return {
-    name:
-      text(name) ||
-      (pass === undefined ? "" : user) ||
-      (nkey === PLACEHOLDER ? "" : nkey) ||
-      text(sub),
+    name: text(name) || (pass === undefined ? "" : user) || nkey || text(sub),
     expires: Math.floor(Number(exp)) || 0,
   };
 }

@@ -7,8 +7,6 @@
 import { joinHostPort } from "../../transports/address-format.ts";
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
 import { type Server as TcpServer, type Socket } from "node:net";
-import type { TLSSocket } from "node:tls";
-import { CipherWarnings } from "../../core/runtime/log/cipher-warnings.ts";
 import { type LogLevel, type Millis, stackOf, type Task } from "../../core/index.ts";
 import {
   answer,
@@ -97,23 +95,11 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   http.on("timeout", (socket: Socket) => watchReader(options, socket));
   // Node answers some requests by itself, and any input restarts the timeout above.
   http.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
-  if (tls !== null) http.on("connection", cipherCheck(options));
   const bound = await listen(listener, options);
   listener.on("error", (error: Error) => options.log("error", `monitoring: ${error.message}`));
   const scheme = tls === null ? "http" : "https";
   options.log("notice", `Starting ${scheme} monitor on ${joinHostPort(options.host, bound.port)}`);
   return { ...bound, close: () => server.close() };
-}
-
-function cipherCheck(options: MonitorOptions): (socket: Socket) => void {
-  const warnings = new CipherWarnings();
-  return (socket) => {
-    const suite = (socket as TLSSocket).getCipher()?.standardName ?? "";
-    const warning = warnings.warningFor(suite, performanceNow());
-    if (warning === null) return;
-    const from = joinHostPort(socket.remoteAddress ?? "", socket.remotePort ?? 0);
-    options.log("warn", `monitoring: ${from} - ${warning}`);
-  };
 }
 
 const deadlines = new WeakMap<Socket, ResponseDeadline>();

@@ -2,7 +2,7 @@
 import { Readable } from "node:stream";
 import { parseConnectionUrl } from "nodemailer/lib/shared";
 import SmtpConnection from "nodemailer/lib/smtp-connection";
-import { systemRoots } from "../../transports/node/index.ts";
+import { dialOptions, systemRoots } from "../../transports/node/index.ts";
 
 /** `unconfirmed`: the server got the whole message but did not answer, so it may still arrive. */
 export type Delivery = "accepted" | "unconfirmed";
@@ -21,7 +21,7 @@ export async function deliver(url: string, envelope: Envelope, text: string): Pr
     greetingTimeout: TIMEOUT,
     socketTimeout: TIMEOUT,
     ...server,
-    tls: { ca: systemRoots(), ...server.tls },
+    tls: { ...dialOptions(server.host ?? ""), ca: systemRoots(), ...server.tls },
     // After the URL's own parameters, which must not turn this off.
     ...(auth && { requireTLS: true, ignoreTLS: false, opportunisticTLS: false }),
   });

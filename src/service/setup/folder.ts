@@ -10,7 +10,7 @@ import {
   type Crypto,
   type OperatorClaims,
 } from "../../auth/index.ts";
-import { loadConfig, type LoadedOptions } from "../../config/index.ts";
+import { loadConfig, refuseIdleProtections, type LoadedOptions } from "../../config/index.ts";
 import { decodeOperator, nodeHost } from "../../server/node/host.ts";
 import { OPTIONS } from "../../config/tables/schema.ts";
 import { hostBelow, withPathsBelow } from "./folder-paths.ts";
@@ -44,6 +44,7 @@ export function readServiceFolder(dir: string, crypto: Crypto): ServiceFolder {
   const root = resolve(dir);
   const block = new ServiceBlock();
   const loaded = loadConfig(hostBelow(root, nodeHost()), join(root, FILES.config), block);
+  refuseIdleProtections(loaded.origin.places);
   const hub = { ...loaded, options: withPathsBelow(root, OPTIONS, loaded.options) };
   const { store, mail } = block.options;
   const service = {

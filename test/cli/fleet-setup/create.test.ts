@@ -14,7 +14,8 @@ const LEAF_TLS = /tls .*timeout: 60 \}/;
 const REFUSED: readonly Edit[] = [
   [/include.*/, "", /anyone may join/],
   [/include.*/, "authorization { token: secret }", /lacks the fleet's account/],
-  [/include.*/, "authorization { users: [] }", /anyone may join/],
+  [/include.*/, "authorization { users: [] }", /lacks the fleet's account/],
+  [/include.*/, 'authorization { token: "" }', /token is unset or empty/],
   [/^jetstream.*/m, "cluster { name: a, port: 1 }", /route port .* is open/],
   [
     /^jetstream.*/m,

@@ -1,4 +1,4 @@
-/** A remote's `token` stays out of the hub's log, and still logs in where the hub reads it as a user. */
+/** A remote's `token` stays out of the hub's log, and `token_as_user` serves a hub that reads it as a user. */
 import { doesNotMatch, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { encodeAuthorizationResponse, encodeUser } from "@nats-io/jwt";
@@ -34,12 +34,10 @@ async function startHub(
   t.after(() => office.close());
   office.subscribe("status", { callback: (_, message) => void message.respond("open") });
   const address = `127.0.0.1:${await hub.leafPort()}`;
-  const leafLog: string[] = [];
   const refusals = (): number => hub.text.split("authentication error").length - 1;
   const join = async (remote: object): Promise<Server> => {
     const remotes = [{ url: `nats://${address}`, ...remote }];
-    const log = (_: string, text: string) => void leafLog.push(text);
-    const leaf = await startServer({ log, leafnodes: { reconnect: 20, remotes } });
+    const leaf = await startServer({ log() {}, leafnodes: { reconnect: 20, remotes } });
     t.after(() => leaf.stop());
     return leaf;
   };
@@ -47,18 +45,19 @@ async function startHub(
     office,
     address,
     refusals,
-    advice: () => leafLog.filter((line) => line.includes("tokenAsUser")),
     async admits(remote: object): Promise<void> {
       const leaf = await join(remote);
       await leaf.ready({ links: true, timeout: 60_000 });
       await leaf.ready({ interest: "status", timeout: 60_000 });
       equal((await leaf.request("status", "", { timeout: 60_000 })).string(), "open");
-      equal(leaf.remotes.list()[0]?.flaps, 0, "a refused form never counts as a link");
+      equal(leaf.remotes.list()[0]?.flaps, 0);
     },
     async refusesWithoutLogging(token: unknown, remote = {}): Promise<void> {
       const before = refusals();
       const leaf = await join({ token, ...remote });
       await until("two refusals", () => refusals() >= before + 2);
+      const advice = kind === frondServer ? /refused|Violation/ : /NAME:@.* before the host/;
+      await until("the error", () => advice.test(JSON.stringify(leaf.remotes.list()[0]?.health)));
       await leaf.stop();
       doesNotMatch(hub.text, /wrong-token/);
     },
@@ -94,20 +93,25 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
   test(`${kind.name} with a token admits the right one and logs no other`, options, async (t) => {
     const hub = await startHub(t, kind, "token: right", { token: "right" });
     for (const token of ["right", () => "right"]) await hub.admits({ token });
+    await hub.admits({ url: `nats://right@${hub.address}` });
     // Older hubs do not ask a leaf node for this token.
     if (!isCurrent) return;
     for (const token of ["wrong-token", () => "wrong-token"])
       await hub.refusesWithoutLogging(token);
   });
 
-  test(`${kind.name} admits a token that names a user without a password`, options, async (t) => {
-    const accounts = "accounts { OWN { users: [{ user: right }] } }";
-    const hub = await startHub(t, kind, "", { user: "right" }, accounts);
-    await hub.admits({ token: "right" });
-    await hub.admits({ token: () => "right" });
-    await hub.admits({ url: `nats://right@${hub.address}` });
-    if (isCurrent) await hub.refusesWithoutLogging(() => "wrong-token");
-  });
+  test(
+    `${kind.name} with users logs no token, and admits a name with a colon`,
+    options,
+    async (t) => {
+      const accounts = "accounts { OWN { users: [{ user: right }] } }";
+      const hub = await startHub(t, kind, "", { user: "right" }, accounts);
+      await hub.admits({ url: `nats://right:@${hub.address}` });
+      if (kind === frondServer) await hub.admits({ url: `nats://right@${hub.address}` });
+      await hub.refusesWithoutLogging(() => "wrong-token");
+      await hub.refusesWithoutLogging(undefined, { url: `nats://wrong-token@${hub.address}` });
+    },
+  );
 
   test(`${kind.name} with nkey users never refuses tokenAsUser: true`, options, async (t) => {
     const users = `{ user: right }, { user: "eyJa.b.c" }, { nkey: ${createUser().getPublicKey()} }`;
@@ -118,29 +122,15 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
     equal(hub.refusals(), 0);
   });
 
-  if (kind !== oldNatsServer) {
-    test(`${kind.name} logs no token with tokenAsUser: false`, options, async (t) => {
-      const [hub, form] = [await calloutHub(t, kind, "auth_token"), { tokenAsUser: false }];
-      await hub.admits({ token: "right", ...form });
-      await hub.admits({ url: `nats://right@${hub.address}`, ...form });
-      await hub.refusesWithoutLogging("wrong-token", form);
-      const url = `nats://wrong-token@${hub.address}`;
-      await hub.refusesWithoutLogging(undefined, { url, ...form });
-      equal(hub.advice().length, 0);
-    });
-  }
-
   for (const field of kind === oldNatsServer ? [] : ["auth_token", "user"]) {
     test(
       `${kind.name} admits a token through a callout that reads ${field}`,
       options,
       async (t) => {
         const hub = await calloutHub(t, kind, field);
-        await hub.admits({ token: "right" });
-        equal(hub.advice().length, field === "user" && kind !== frondServer ? 1 : 0);
-        await hub.admits({ token: () => "right" });
-        if (!isCurrent) return;
-        await hub.refusesWithoutLogging(() => "wrong-token");
+        const form = field === "user" ? { tokenAsUser: true } : {};
+        await hub.admits({ token: () => "right", ...form });
+        await hub.admits({ url: `nats://right@${hub.address}`, ...form });
         await hub.refusesWithoutLogging("wrong-token");
       },
     );

@@ -264,13 +264,16 @@ test("a reload changes one link and leaves the other alone", async (t) => {
   );
 });
 
-test("a tls:// URL joins no hub without TLS, and the log says why", async (t) => {
-  const hub = await server(t, hubOptions);
-  const url = hub.leafUrl?.replace("nats://", "tls://") ?? "";
-  const { server: leaf, log } = await start(t, { leafnodes: { remotes: [{ url }] } });
-  await logged(log, /^error .*TLS leafnode handshake error: /);
-  assert.notEqual(leaf.remotes.get(1)?.state, "up");
-});
+for (const scheme of ["tls", "ssl", "https", "nats+tls"])
+  test(`a ${scheme}:// URL joins no hub without TLS, and the log says why`, async (t) => {
+    const hub = await server(t, hubOptions);
+    const url = hub.leafUrl?.replace("nats://", `${scheme}://`) ?? "";
+    const configFile = join(directory(), "leaf.conf");
+    writeFileSync(configFile, `listen: "127.0.0.1:-1", leafnodes { remotes: [{ url: "${url}" }] }`);
+    const { server: leaf, log } = await start(t, { configFile });
+    await logged(log, /^error .*TLS leafnode handshake error: /);
+    assert.notEqual(leaf.remotes.get(1)?.state, "up");
+  });
 
 test("a remote starts TLS after the hub's plain INFO", async (t) => {
   const { certFile, keyFile } = makeCertificate();

@@ -12,7 +12,7 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
 import { Operator } from "../operators.ts";
-import { makeCertificate, start, until } from "../peers.ts";
+import { makeCertificate, until } from "../peers.ts";
 import {
   ALL_WAYS,
   isConnected,
@@ -30,6 +30,7 @@ const ONLY_SYSTEM = { accounts: { $SYS: { users: [ANN] } } };
 const inA = (user: object = ANN) => ({ accounts: { A: { jetstream: true, users: [user] } } });
 const NO = "refused";
 const leaves = (gets: string) => ({ leaf: gets, wsLeaf: gets, attachedLeaf: gets });
+const AT_WEBSOCKET = { ws: NO, wsLeaf: NO, wsMqtt: NO, attached: NO, attachedLeaf: NO };
 const NKEY = new Key("user").public;
 
 /** What a stranger gets without a hook: at most listeners, and at the others. */
@@ -60,27 +61,16 @@ const CONFIGURATIONS: Record<string, [StartOptions, string, Partial<Record<Way, 
     { ws: "A", wsLeaf: "A", attached: "A", attachedLeaf: "A" },
   ],
   "only leaf users": [{ leafnodes: { authorization: ANN } }, "$G", leaves(NO)],
-  "a leaf user without a name": [
-    { ...TOKEN, leafnodes: { authorization: { users: [{ user: "" }] } } },
-    NO,
-    leaves("$G"),
-  ],
+  "an empty list of users": [{ authorization: { users: [] } }, NO],
+  "an account with an empty list": [{ accounts: { A: { jetstream: true, users: [] } } }, NO],
   "only a leaf account": [
     { accounts: { A: {} }, leafnodes: { authorization: { account: "A" } } },
     "$G",
     leaves("A"),
   ],
   "only an MQTT login": [{ mqtt: { authorization: ANN } }, "$G", { mqtt: NO, wsMqtt: NO }],
-  "only a WebSocket token": [
-    { websocket: TOKEN },
-    "$G",
-    { ws: NO, attached: NO, attachedLeaf: NO },
-  ],
-  "only a WebSocket user": [
-    { websocket: { authorization: ANN } },
-    "$G",
-    { ws: NO, attached: NO, attachedLeaf: NO },
-  ],
+  "only a WebSocket token": [{ websocket: TOKEN }, "$G", AT_WEBSOCKET],
+  "only a WebSocket user": [{ websocket: { authorization: ANN } }, "$G", AT_WEBSOCKET],
 };
 
 function predicted({ server }: Site, way: Way): string {
@@ -442,58 +432,45 @@ test("an update of other options does not repeat a pending call of the hook", as
   equal((await login).account, "$G");
 });
 
-const permitted = (permissions: PermissionsInput) => inA({ ...ANN, permissions });
-
-for (const [name, options, warning] of [
-  ["an unset token", { authorization: { token: undefined } }, /token.* requires no login/],
-  [
-    "an empty WebSocket token",
-    { websocket: { authorization: { token: "" } } },
-    /token.* requires no login/,
-  ],
-  [
-    "an unset leaf user",
-    { leafnodes: { authorization: { user: undefined, password: "pw" } } },
-    /user.* requires no login/,
-  ],
-  ["an empty list of users", { authorization: { users: [] } }, /users.* requires no login/],
-  ["an unset password", { authorization: { user: "ann", password: undefined } }, /password.*"ann"/],
-  ["a listed user's empty password", inA({ user: "ann", password: "" }), /password.*"ann"/],
-  ["an empty list", permitted({ subscribe: [] }), /subscribe.*allows every subject/],
-  ["an empty allow list", permitted({ publish: { allow: [] } }), /publish.*allows every subject/],
-  ["an unset token beside a user", { authorization: { ...ANN, token: undefined } }, null],
-  [
-    "a no_auth_user's unset password",
-    { ...inA({ user: "ann", password: undefined }), noAuthUser: "ann" },
-    null,
-  ],
-  ["an empty list with responses", permitted({ publish: [], allowResponses: true }), null],
-  ["an empty deny list", permitted({ publish: { deny: [] } }), null],
-] satisfies [string, StartOptions, RegExp | null][])
-  test(`${name} causes ${warning ? "a" : "no"} warning`, async (t) => {
-    const { log } = await start(t, options);
-    match(log.filter((line) => line.startsWith("warn")).join("\n"), warning ?? /^$/);
-  });
-
-test("an empty list from the hook causes one warning", async (t) => {
-  const site = await startSite(t, { authenticate: () => ({ permissions: { subscribe: [] } }) });
-  for (const way of ["client", "leaf"] as const) equal((await site.logIn(way)).account, "$G");
-  equal(site.log.filter((line) => /^warn.*allows every subject/.test(line)).length, 1);
+test("a hook's empty allow list allows nothing", async (t) => {
+  const permissions = { publish: [], subscribe: { allow: [] } };
+  const site = await startSite(t, { authenticate: () => ({ permissions }) });
+  const { peer } = await site.logIn("client");
+  peer.send("SUB secret 1\r\nPUB orders 0\r\n\r\n");
+  await peer.until(/Violation for Subscription to "secret"[^]*Violation for Publish to "orders"/);
 });
 
-test("a hook's allowResponses causes a warning unless publishing is restricted", async (t) => {
-  let permissions: PermissionsInput = { allowResponses: true, publish: { deny: ">" } };
+test("a hook's user with allowResponses may only answer", async (t) => {
+  let permissions: PermissionsInput = { allowResponses: true };
   const site = await startSite(t, { authenticate: () => ({ permissions }) });
-  const warnings = () => site.log.filter((line) => /^warn.*allowResponses/.test(line)).length;
   const { peer: service } = await site.logIn("client");
   service.send("SUB ask 1\r\nPUB other 0\r\n\r\n");
   await service.until(/Permissions Violation/);
-  equal(warnings(), 0);
-  permissions = { allowResponses: true };
+  permissions = {};
   const { peer: asker } = await site.logIn("client");
   asker.send("SUB answer 1\r\nPUB ask answer 0\r\n\r\n");
   await service.until(/MSG ask/);
   service.send("PUB answer 0\r\n\r\n");
   await asker.until(/MSG answer/);
-  equal(warnings(), 1);
 });
+
+test("leaf nodes and MQTT clients get in with the login of the WebSocket port", async (t) => {
+  const site = await startSite(t, { websocket: { authorization: ANN } });
+  for (const way of ["wsLeaf", "wsMqtt"] as const)
+    equal((await site.logIn(way, AS_ANN)).account, "$G", way);
+});
+
+for (const [name, withUsers] of Object.entries({
+  authorization: (users: object[]) => ({ authorization: { users } }),
+  "an account": (users: object[]) => ({ accounts: { A: { jetstream: true, users } } }),
+}))
+  test(`a reload that removes the last user of ${name} admits nobody`, async (t) => {
+    const site = await startSite(t, withUsers([ANN]));
+    const { peer } = await site.logIn("client", AS_ANN);
+    await site.server.update(withUsers([]));
+    equal(await isConnected(peer), false);
+    for (const way of ALL_WAYS) equal((await site.logIn(way)).account, NO, way);
+    match(site.log.join("\n"), /users is unset or empty, so the server refuses every client/);
+    await site.server.update(withUsers([ANN]));
+    equal(await isConnected((await site.logIn("client", AS_ANN)).peer), true);
+  });

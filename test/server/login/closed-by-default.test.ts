@@ -2,7 +2,7 @@
  * With any way to log in configured, a stranger gets in only through an option that explicitly allows
  * it. The rule below reads only the generated choices, and never the server's admission table.
  */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, ok, rejects, throws } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { Key } from "../../auth/fixtures.ts";
@@ -61,7 +61,7 @@ const LOGINS: Record<string, Choice> = {
 
 const EXTRAS: Record<string, Choice>[] = [
   {
-    "empty accounts": { options: { accounts: { A: { users: [] }, B: {} } } },
+    "empty accounts": everywhere({ accounts: { A: { users: [] }, B: {} } }),
     "an empty system account": { options: { accounts: { S: {} }, systemAccount: "S" } },
     "an account's user": everywhere({ accounts: { A: { users: [{ ...ANN, user: "al" }] } } }),
     "a guest": {
@@ -259,63 +259,24 @@ test("a callout without users announces that a login is required", async (t) => 
   equal(peer.info["auth_required"], true);
 });
 
-const PASSWORD = { authorization: { password: "pw" } };
-const PROXY = { authorization: { proxyRequired: true } };
 const HOOK = { authenticate: () => false };
-const NAMELESS_LEAF = { leafnodes: { authorization: { users: [{ account: "$G" }] } } };
-const WEB_TOKEN = { websocket: { port: -1, noTls: true, authorization: { token: "t" } } };
 
-for (const [name, options, warning] of [
-  ["a password alone", PASSWORD, /password has no user/],
-  ...(["websocket", "mqtt", "leafnodes", "cluster"] as const).map(
-    (block): [string, StartOptions, RegExp] => [
-      `a password alone in ${block}`,
-      { [block]: PASSWORD },
-      /password has no user/,
-    ],
-  ),
-  ["proxy_required alone", PROXY, /proxy_required has no effect/],
-  ["proxy_required alone in leafnodes", { leafnodes: PROXY }, /proxy_required has no effect/],
-  ["a leaf entry without a user", NAMELESS_LEAF, /needs no login/],
-  [
-    "a WebSocket login beside an open leaf port",
-    { ...WEB_TOKEN, leafnodes: { port: -1 } },
-    /apply to leaf nodes/,
-  ],
-  [
-    "a WebSocket login beside an open MQTT port",
-    { ...WEB_TOKEN, mqtt: { port: -1 } },
-    /apply to MQTT/,
-  ],
-  [
-    "a WebSocket login beside a leaf login",
-    { ...WEB_TOKEN, leafnodes: { port: -1, authorization: ANN } },
-    null,
-  ],
-  [
-    "a WebSocket login beside a token",
-    { ...WEB_TOKEN, leafnodes: { port: -1 }, authorization: { token: "t" } },
-    null,
-  ],
-  ["a WebSocket login beside a hook", { ...WEB_TOKEN, leafnodes: { port: -1 }, ...HOOK }, null],
-  ["an account's empty list beside a hook", { accounts: { A: { users: [] } }, ...HOOK }, null],
-  ["a leaf entry without a user beside a hook", { ...NAMELESS_LEAF, ...HOOK }, /needs no login/],
-  ["an account's empty list alone", { accounts: { A: { users: [] }, B: {} } }, /require no login/],
-  ["an empty list beside a user", { accounts: { A: { users: [] }, B: { users: [ANN] } } }, null],
-  ["proxy_required with a user", { authorization: { ...ANN, proxyRequired: true } }, null],
-  ["a callout with an empty list", { authorization: { ...callout(), users: [] } }, null],
-] satisfies [string, StartOptions, RegExp | null][])
-  test(`${name} causes ${warning ? "a" : "no"} warning`, async (t) => {
-    const { log } = await start(t, options);
-    const warnings = log.filter((line) => /^warn.*login/.test(line));
-    match(warnings.join("\n"), warning ?? /^$/);
-  });
-
-test("a reload that keeps the hook does not call empty accounts open", async (t) => {
+test("a reload that keeps the hook does not warn about empty accounts", async (t) => {
   const { server, log } = await start(t, HOOK);
   await server.reload({ accounts: { A: { users: [] } } });
   deepEqual(
-    log.filter((line) => /^warn.*login/.test(line)),
+    log.filter((line) => /^warn.*users/.test(line)),
     [],
   );
+});
+
+test("a program's unset login is refused at the start and in an update, unless a hook decides", async (t) => {
+  const unset: StartOptions = { authorization: { token: undefined } };
+  const refusal = { code: "CONFIG", message: /^authorization: token is unset or empty/ };
+  await rejects(start(t, unset), refusal);
+  await start(t, { ...unset, ...HOOK });
+  const { server } = await start(t, { authorization: { token: "t" } });
+  await rejects(server.update({ authorization: { token: "" } }), refusal);
+  await rejects(server.connect({ reconnect: false }), /Authorization Violation/i);
+  throws(() => server.remotes.add({ url: "nats://127.0.0.1:1", denyExports: "a/#" }), /a\.>/);
 });

@@ -166,14 +166,15 @@ test("beside users, a hook that admits everybody is asked only about a password"
   deepEqual([await isAdmitted(dial(t, PLAIN), { user: "guest" }), calls], [true, 1]);
 });
 
-test("a reload closes the clients whose login is gone, and cannot remove the last login", async (t) => {
+test("a reload closes the clients whose login is gone, and cannot open the port", async (t) => {
   const second = { user: "second", password: "pw" };
   const { server } = await start(t, { authorization: { users: [METER, second] }, ...plain() });
   const clients = [await dial(t, PLAIN).logIn(METER), await dial(t, PLAIN).logIn(second)];
   await server.update({ authorization: { users: [METER] } });
   await rejects(server.update({ authorization: null }), /needs a login/);
-  await rejects(server.update({ authorization: { users: [] } }), /needs a login/);
   deepEqual(await Promise.all(clients.map(isServed)), [true, false]);
+  await server.update({ authorization: { users: [] } });
+  deepEqual(await Promise.all(clients.map(isServed)), [false, false]);
   equal(await isAdmitted(dial(t, PLAIN)), false);
 });
 

@@ -96,7 +96,7 @@ const CASES: Record<string, [StartOptions, StartOptions, StartOptions]> = {
   "an nkey": [
     { authorization: { users: [{ nkey: createUser().getPublicKey() }] } },
     {},
-    { authorization: { users: [] } },
+    { authorization: null },
   ],
   "every account but the system account": [
     { ...onlySystem, accounts: { ...onlySystem.accounts, A: { users } } },

@@ -52,7 +52,6 @@ const USED_WHILE_LOADING = [
   ...of("", "reloadBounds jetstream.storeDir"),
   ...of("accounts", "nkey imports.kind exports.accounts exports.accountTokenPosition"),
   ...inEach("accounts.defaultPermissions authorization.defaultPermissions", PERMISSIONS),
-  ...inEach(`${LISTENERS} ${DIALLERS}`, "allowInsecureCipherSuites"),
 ];
 
 /** A restart would not apply them either. */

@@ -8,6 +8,7 @@ import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
 import { CliError, errorText } from "../errors.ts";
 import { crypto } from "./nsc-store.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
+import { dialOptions } from "../../../transports/node/tls/tls-options.ts";
 
 const TIMEOUT_MS = 15_000;
 const MAX_ANSWER = 64 * 1024 * 1024;
@@ -82,7 +83,7 @@ export class ServiceClient {
         reject(new CliError(`${this.#base} does not answer${reason && `: ${reason}`}`));
       };
       const request = url.startsWith("https:")
-        ? requestHttps(url, { ...options, ...this.#tls })
+        ? requestHttps(url, { ...options, ...dialOptions(new URL(url).hostname), ...this.#tls })
         : requestHttp(url, options);
       request.on("error", failed);
       request.on("timeout", () => request.destroy(new Error("timeout")));

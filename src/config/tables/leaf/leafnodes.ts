@@ -219,7 +219,7 @@ export const LEAFNODES = defineSchema<LeafNodesOptions, "hasLinger">({
       kind: block(LEAF_AUTHORIZATION),
       fallback: null,
       reload: "restart",
-      doc: "Credentials for incoming leaf nodes. By default they authenticate like clients.",
+      doc: "Credentials for incoming leaf nodes. A change needs a restart. By default they authenticate like clients, whose users a reload can change.",
     },
     remotes: {
       aliases: [],

@@ -399,7 +399,7 @@ export const REMOTE = defineSchema<
       kind: flag,
       fallback: null,
       reload: "hot",
-      doc: "`false` sends a token only as `auth_token`. `true` also sends it as the user name, which a hub may log. If it is not set, a URL's token is sent as both, and `token` tries each form. Only Frond.",
+      doc: "`true` also sends a token as the user name, which a `nats-server` hub logs if it refuses the login. `false` never does. If it is not set, only a Frond hub gets both. Only Frond.",
     },
     ignore_discovered_servers: {
       aliases: [],

@@ -7,6 +7,7 @@ import { Readable } from "node:stream";
 import type { ConnectionOptions } from "node:tls";
 import { socketLookup } from "../dns/lookup.ts";
 import { systemRoots } from "../tls/system-roots.ts";
+import { dialOptions } from "../tls/tls-options.ts";
 
 export interface FetchOptions {
   readonly method?: string;
@@ -46,7 +47,12 @@ function send(url: URL, options: FetchOptions): Promise<Response> {
   return new Promise((resolve, reject) => {
     const request =
       url.protocol === "https:"
-        ? requestHttps(url, { ...common, ...tls, ca: tls?.ca ?? systemRoots() })
+        ? requestHttps(url, {
+            ...common,
+            ...dialOptions(url.hostname),
+            ...tls,
+            ca: tls?.ca ?? systemRoots(),
+          })
         : requestHttp(url, common);
     request.on("error", reject).on("response", (response) => {
       const { statusCode: status = 0 } = response;

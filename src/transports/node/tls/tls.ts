@@ -4,7 +4,7 @@
  * first, and then the wire reports `closed`.
  */
 import { X509Certificate } from "node:crypto";
-import { isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
 import { errorOf, isError } from "../../../core/bytes/error-text.ts";
 import type { DialCause } from "../../../core/contract/dial-cause.ts";
@@ -14,7 +14,7 @@ import { KEY_USAGE_ADVICE } from "./key-usage.ts";
 import { guardTls } from "./tls-guard.ts";
 import { peek, type Wait } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
-import type { ClientTls, ServerTls } from "./tls-options.ts";
+import { type ClientTls, serverNameOption, type ServerTls } from "./tls-options.ts";
 import { isPinned } from "../../certificate-pins.ts";
 import { startTimeout, type Timeout } from "../../timers.ts";
 import { handleOf, memberOf } from "../handle.ts";
@@ -162,13 +162,11 @@ export function upgradeClientTls(
   options: ClientUpgradeOptions,
   sessions: TlsSessions | null = null,
 ): Promise<TlsState> {
-  const isAddress = isIP(options.serverName) !== 0;
   const peer = `${options.serverName} ${wire.remoteHost} ${wire.remotePort}`;
   const earlier = sessions?.get(peer);
   const socket = clientSocket(tls, {
     socket: wire.lend(),
     host: options.serverName,
-    ...(isAddress ? {} : { servername: options.serverName }),
     ...(earlier && { session: earlier.ticket }),
   });
   // A server that fails on a ticket gets a full handshake next time.
@@ -201,6 +199,7 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   const own = tls.ownContext?.();
   const options = {
     ...to,
+    ...serverNameOption(to.host ?? ""),
     secureContext: own ?? tls.context,
     rejectUnauthorized: !tls.insecure,
     requestOCSP: own !== undefined,
@@ -332,7 +331,7 @@ const GO_TEXTS: Readonly<Record<string, { text: string; probe: boolean }>> = {
     probe: false,
   },
   ERR_SSL_NO_SHARED_CIPHER: {
-    text: "tls: no cipher suite supported by both client and server",
+    text: "tls: no cipher suite supported by both client and server (an old device may need allow_insecure_cipher_suites)",
     probe: false,
   },
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: {

@@ -1,13 +1,10 @@
 /**
  * The doctor's checks of leaf remotes: URLs, accounts, subject lists, compression and duplicates.
  */
-import {
-  type LeafRemoteOptions,
-  onlySuggestsTls,
-  type ServerUrl,
-} from "../../../../config/index.ts";
+import { type LeafRemoteOptions, asksForTls, type ServerUrl } from "../../../../config/index.ts";
 import { textsCollide } from "../../../../core/index.ts";
 import { checkCredentials } from "./credential-files.ts";
+import { dialsWithTls } from "../../../../leaf/remotes/remote-tls.ts";
 import type { Examination } from "./finding.ts";
 
 const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
@@ -76,8 +73,7 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   const authority = raw.replace(/^[a-z0-9+.-]+:\/\//i, "").replace(/[/?#].*$/, "");
   const [, userinfo = ""] = /^(.*)@/.exec(authority) ?? [];
   const address = authority.slice(userinfo === "" ? 0 : userinfo.length + 1);
-  // The configuration's own warnings cover the schemes that suggest TLS.
-  if (!SCHEMES.includes(url.scheme) && !onlySuggestsTls(url.scheme)) {
+  if (!SCHEMES.includes(url.scheme) && !asksForTls(url.scheme)) {
     exam.add("warning", at, [
       `the scheme ${url.scheme}:// is treated as plain TCP`,
       "unknown schemes are accepted, so a typo connects without TLS or WebSocket",
@@ -120,9 +116,8 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
       "percent-encode them (encodeURIComponent), or use credentials or nkey",
     ]);
   }
-  const clear = url.scheme !== "tls" && url.scheme !== "wss";
-  const tls = options.leafnodes.remotes[i]?.tls ?? null;
-  if (url.password !== null && clear && tls === null && !isOwn) {
+  const remote = options.leafnodes.remotes[i];
+  if (url.password !== null && remote && !dialsWithTls(remote, url) && !isOwn) {
     exam.add("warning", at, [
       "the password may cross the network unencrypted",
       "this remote uses TLS only if the hub requires it",
@@ -148,7 +143,7 @@ function checkUrlsTogether(exam: Examination, i: number, remote: LeafRemoteOptio
 
 function checkTransport(exam: Examination, i: number, remote: LeafRemoteOptions): void {
   const at = ["leafnodes", "remotes", i] as const;
-  const secured = remote.urls.find((url) => url.scheme === "tls" || url.scheme === "wss");
+  const secured = remote.urls.find((url) => asksForTls(url.scheme));
   if (secured !== undefined && remote.tls === null) {
     exam.add(
       "note",
