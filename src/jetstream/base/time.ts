@@ -53,6 +53,11 @@ export function formatSecond(seconds: number): string {
   return cachedText;
 }
 
+/** In milliseconds with a fraction, which is exact to about 250 ns. */
+export function millisOf({ time, nanos }: Timestamp): number {
+  return time + nanos / 1e6;
+}
+
 export function nanosInSecond({ time, nanos }: Timestamp): number {
   return (time - Math.floor(time / 1000) * 1000) * 1e6 + nanos;
 }

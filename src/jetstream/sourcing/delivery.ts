@@ -15,6 +15,7 @@ import {
   withoutRequestInfo,
 } from "../../core/index.ts";
 import type { Inbound } from "../base/host.ts";
+import { millisOf } from "../base/time.ts";
 import { MessageView } from "../store/index.ts";
 import type { Origin } from "./origin.ts";
 import { SOURCE_HEADER } from "./position.ts";
@@ -41,7 +42,7 @@ export class DeliveryReader {
   readonly #head: Uint8Array;
   readonly #middle: Uint8Array;
   #tail: Uint8Array = utf8Bytes("\r\n\r\n");
-  #consumer: Uint8Array = new Uint8Array(0);
+  #consumer: Uint8Array | null = null;
 
   constructor(origin: Origin, random: () => number) {
     this.#origin = origin;
@@ -71,8 +72,9 @@ export class DeliveryReader {
     if (tokens !== V1_TOKENS && tokens !== V2_TOKENS) return false;
     const name = tokens - 6;
     const nameStart = (dots[name - 1] as number) + 1;
-    if (dots[name] !== nameStart + this.#consumer.length) return false;
-    if (!startsWith(bytes, nameStart, this.#consumer)) return false;
+    const consumer = this.#consumer;
+    if (consumer !== null && dots[name] !== nameStart + consumer.length) return false;
+    if (consumer !== null && !startsWith(bytes, nameStart, consumer)) return false;
     this.deliveries = this.#number(bytes, name + 1);
     this.streamSeq = this.#number(bytes, name + 2);
     this.consumerSeq = this.#number(bytes, name + 3);
@@ -92,7 +94,7 @@ export class DeliveryReader {
 
   /** When the origin stored the message that `read` has accepted, in milliseconds with a fraction. */
   get storedAt(): number {
-    return this.#view.time + this.#view.nanos / 10 ** NANO_DIGITS;
+    return millisOf(this.#view);
   }
 
   /** The message to store, after `read` has accepted `m`. The view is reused. */

@@ -26,6 +26,7 @@ export function attachSourcing(stream: Stream): Task {
       stream.countUsage();
     },
     mirrorCaughtUp: () => stream.direct.enableMirrorDirect(),
+    setDiverged: (isDiverged) => stream.direct.setDiverged(isDiverged),
   });
   stream.sourcing = sourcing;
   return sourcing.update();

@@ -6,9 +6,19 @@
  * A power failure can lose copies although later writes survive. The note therefore also has the
  * last position that was synced, and copying goes back to the first loss after it.
  */
-import { json, effort, getHeader, latin1, latin1ToUtf8, type Task } from "../../core/index.ts";
+import {
+  json,
+  effort,
+  getHeader,
+  latin1,
+  latin1ToUtf8,
+  omitEmpty,
+  type Task,
+} from "../../core/index.ts";
+import { millisOf } from "../base/time.ts";
 import { SLICE_EFFORT } from "../base/worker.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
+import { History, type Stamp, type Verdict } from "./history.ts";
 import type { Origin } from "./origin.ts";
 import type { SourcingTarget } from "./target.ts";
 
@@ -28,6 +38,12 @@ export interface Position {
   since: string;
   /** The name of the consumer at the origin; "" if none was chosen yet. */
   consumer: string;
+  /** What the origin has last set up; "" if unknown. A durable consumer waits for confirmations. */
+  consumerKind: "durable" | "ephemeral" | "";
+  /** It reaches beyond `seq` while a source looks through an origin that has gone back. */
+  history: History;
+  /** Why a mirror has stopped, as a check has found it; "" if it follows its origin. */
+  divergence: "forked" | "behind" | "";
   /** The latest checkpoint that is known to be on the disk, and the one that waits for a sync. */
   synced: Checkpoint;
   unsynced: Checkpoint | null;
@@ -44,8 +60,38 @@ interface Checkpoint {
 }
 
 export function newPosition(seq: number, at: number): Position {
-  const texts = { identity: "", since: "", consumer: "" };
-  return { seq, ...texts, synced: { seq, at, settled: at }, unsynced: null, superseded: new Map() };
+  const texts = {
+    identity: "",
+    since: "",
+    consumer: "",
+    consumerKind: "",
+    divergence: "",
+  } as const;
+  return { ...texts, ...settledAt(seq, at), history: History.parse(undefined, seq) };
+}
+
+function settledAt(seq: number, at: number) {
+  const superseded = new Map<number, number>();
+  return { seq, synced: { seq, at, settled: at }, unsynced: null, superseded };
+}
+
+/** The origin has gone back, so a source continues after an earlier sequence. Its copies stay. */
+export function returnTo(store: MessageStore, position: Position, seq: number): void {
+  Object.assign(position, settledAt(seq, store.lastSeq));
+}
+
+/** Judges a message whose sequence the follower has passed. A mirror knows the exact times of those that it holds. */
+export function judge(
+  store: MessageStore,
+  origin: Origin,
+  { history }: Position,
+  message: Stamp,
+): Verdict {
+  const own = origin.kind === "mirror" ? store.timeAt(message.seq) : null;
+  if (own !== null) return millisOf(own) === message.time ? "copied" : "new";
+  // A source would rather copy a restored stream again than skip a message of a new one.
+  if (origin.kind === "source" && history.isDoubted && !history.isEnd(message)) return "new";
+  return history.judge(message);
 }
 
 /** Follows the store's syncs. Returns whether the synced checkpoint has moved. */
@@ -72,6 +118,9 @@ const NOTE = struct("source position", {
   identity: string,
   since: string,
   consumer: string,
+  consumer_kind: string,
+  history: string,
+  divergence: string,
   /** The stream's own last sequence when the note was written. */
   written_at: uint64,
   synced: struct("checkpoint", { seq: uint64, at: uint64, settled: uint64 }),
@@ -84,7 +133,13 @@ export function savePosition(store: MessageStore, key: string, position: Positio
   const { seq, identity, since, consumer, synced } = position;
   const written_at = store.lastSeq;
   const note = { version: VERSION, seq, identity, since, consumer, written_at, synced };
-  store.setNote(noteKey(key), JSON.stringify(note));
+  const history = position.history.toString();
+  const compared = {
+    consumer_kind: position.consumerKind,
+    history,
+    divergence: omitEmpty(position.divergence),
+  };
+  store.setNote(noteKey(key), JSON.stringify({ ...note, ...compared }));
 }
 
 export function forgetPosition(store: MessageStore, key: string): void {
@@ -109,13 +164,20 @@ export function* loadPosition(
 ): Task<Position | null> {
   const { store } = target;
   const note = readNote(store.getNote(noteKey(origin.key)));
-  if (origin.kind === "mirror") return note && mirrorPosition(target, note.position);
+  if (origin.kind === "mirror") {
+    if (note === null && store.lastSeq === 0) return null;
+    return mirrorPosition(target, note?.position ?? newPosition(0, store.lastSeq));
+  }
   const writtenAt = note?.writtenAt ?? 0;
   const newest = yield* copies.find(origin, writtenAt);
   if (note === null && newest === undefined) return null;
   const position = note?.position ?? newPosition(newest?.seq ?? 0, store.lastSeq);
   position.seq = newest?.seq ?? position.seq;
   position.identity = newest?.identity || position.identity;
+  if (newest !== undefined) {
+    position.history.cutAfter(newest.seq - 1);
+    position.history.addUntimed(newest.seq);
+  }
   const lostAt = firstLoss(store, position);
   if (lostAt <= (newest?.at ?? writtenAt)) goBack(store, origin, position, lostAt);
   if (position.synced.settled < position.synced.at) findSuperseded(target, origin, position);
@@ -126,7 +188,18 @@ export function* loadPosition(
 function mirrorPosition(target: SourcingTarget, position: Position): Position {
   const lostAt = firstLoss(target.store, position);
   if (lostAt !== Infinity) target.rewind(lostAt - 1);
-  return { ...position, seq: target.store.lastSeq };
+  const { store } = target;
+  const { history } = position;
+  if (history.end > store.lastSeq) history.cutAfter(store.lastSeq);
+  // The note of a mirror is older than its last messages, which have the origin's times.
+  const last = store.previousSeq(null, store.lastSeq);
+  const time = last > (history.newest?.seq ?? 0) ? store.timeAt(last) : null;
+  if (time !== null) {
+    history.addUntimed(last - 1);
+    history.add(last, millisOf(time));
+  }
+  if (store.lastSeq > Math.max(position.seq, last)) history.addUntimed(store.lastSeq);
+  return { ...position, seq: store.lastSeq };
 }
 
 /** The first sequence after the synced checkpoint that the store has lost, or Infinity. */
@@ -144,6 +217,7 @@ function goBack(store: MessageStore, origin: Origin, position: Position, lostAt:
     position.seq = seq;
     break;
   }
+  position.history.cutAfter(position.seq);
   position.synced = { seq: position.seq, at: store.lastSeq, settled: synced.settled };
 }
 
@@ -241,7 +315,17 @@ function readNote(text: string | null): { position: Position; writtenAt: number 
   const { seq = 0, identity = "", since = "", consumer = "" } = note.value;
   const { at = 0, settled = 0 } = note.value.synced ?? {};
   const synced = { seq: note.value.synced?.seq ?? 0, at, settled };
-  const position = { ...newPosition(seq, 0), identity, since, consumer, synced };
+  const { consumer_kind: kind, divergence } = note.value;
+  const position: Position = {
+    ...newPosition(seq, 0),
+    identity,
+    since,
+    consumer,
+    synced,
+    consumerKind: kind === "durable" || kind === "ephemeral" ? kind : "",
+    history: History.parse(note.value.history, seq),
+    divergence: divergence === "forked" || divergence === "behind" ? divergence : "",
+  };
   return { position, writtenAt: note.value.written_at ?? 0 };
 }
 

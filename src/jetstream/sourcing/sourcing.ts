@@ -100,18 +100,21 @@ export class Sourcing {
   }
 
   status(): SourcingStatus[] {
-    return this.#followers.map(({ origin, state, position, pending, heardAt, lastError }) => ({
-      kind: origin.kind,
-      origin: origin.config.name,
-      api: origin.api,
-      domain: origin.domain,
-      filters: origin.filters,
-      state,
-      originSeq: position.seq,
-      lag: pending,
-      heardAt,
-      lastError,
-    }));
+    return this.#followers.map(
+      ({ origin, state, position, pending, heardAt, lastError, divergence }) => ({
+        kind: origin.kind,
+        origin: origin.config.name,
+        api: origin.api,
+        domain: origin.domain,
+        filters: origin.filters,
+        state,
+        divergence: divergence?.message ?? "",
+        originSeq: position.seq,
+        lag: pending,
+        heardAt,
+        lastError,
+      }),
+    );
   }
 
   get #followers(): Follower[] {
@@ -133,7 +136,7 @@ export class Sourcing {
     return { ...position, since: formatTimestamp(last) };
   }
 
-  #infoOf({ origin, position, pending, heardAt, apiError }: Follower): JsonObject {
+  #infoOf({ origin, position, pending, heardAt, apiError, divergence }: Follower): JsonObject {
     const { name, external, filter_subject, subject_transforms } = origin.config;
     const transforms = (subject_transforms ?? []).map(({ src, dest }) => ({ src, dest }));
     return {
@@ -143,7 +146,7 @@ export class Sourcing {
       lag: Math.max(0, pending - 1),
       seq: origin.kind === "source" ? omitEmpty(position.seq) : undefined,
       active: heardAt === null ? -1 : Math.round((this.#target.host.now() - heardAt) * 1e6),
-      error: apiError?.toWire(),
+      error: (divergence ?? apiError)?.toWire(),
       filter_subject: omitEmpty(filter_subject ?? ""),
       subject_transforms: transforms.length === 0 ? undefined : transforms,
     };

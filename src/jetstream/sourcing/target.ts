@@ -25,6 +25,8 @@ export interface SourcingTarget {
   rewind(seq: number): void;
   /** A mirror is close enough to its origin to answer direct gets for it. */
   mirrorCaughtUp(): void;
+  /** A mirror that has diverged answers no direct gets under its origin's name. */
+  setDiverged(isDiverged: boolean): void;
 }
 
 /** The stream's name in the log. */

@@ -65,6 +65,8 @@ export interface SourcingStatus {
   readonly domain: string;
   readonly filters: readonly string[];
   readonly state: FollowerState;
+  /** Why a mirror has stopped following its origin, with the remedy; "" if it has not. */
+  readonly divergence: string;
   readonly originSeq: number;
   readonly lag: number;
   readonly heardAt: Millis | null;

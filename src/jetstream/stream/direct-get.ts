@@ -85,6 +85,7 @@ export class DirectGet {
   /** By the stream name that they serve: the stream's own, or that of a mirror's origin. */
   readonly #subscriptions = new Map<string, readonly Closable[]>();
   #isMirrorCurrent = false;
+  #isDiverged = false;
 
   constructor(stream: StreamContext, gate: CommitGate) {
     this.#stream = stream;
@@ -99,11 +100,18 @@ export class DirectGet {
     this.configure();
   }
 
+  setDiverged(isDiverged: boolean): void {
+    this.#isDiverged = isDiverged;
+    if (isDiverged) this.#isMirrorCurrent = false;
+    if (this.#subscriptions.size > 0 || !isDiverged) this.configure();
+  }
+
   configure(): void {
     const { name, allow_direct, mirror, mirror_direct } = this.#stream.config;
     const names = allow_direct ? [name] : [];
     if (mirror !== undefined && mirror_direct && this.#isMirrorCurrent) names.push(mirror.name);
-    this.#serve(names);
+    // A mirror in another domain often has its origin's name.
+    this.#serve(names.filter((one) => !this.#isDiverged || one !== mirror?.name));
   }
 
   stop(): void {
