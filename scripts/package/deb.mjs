@@ -86,6 +86,7 @@ export async function writeDeb(arch, from, into, version = MANIFEST.version) {
     ...maintenance(),
     { path: NAME_SCRIPT, body: read("debian/name-device"), mode: 0o755 },
     { path: PASS_SCRIPT, body: read("debian/pass-name"), mode: 0o755 },
+    { path: "usr/lib/frond/restart-server", body: read("debian/restart-server"), mode: 0o755 },
     { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },
   ];
   const control = `Package: frond
@@ -105,7 +106,7 @@ Description: ${MANIFEST.description.replace(/^An? /, "")}
   const sums = files.map(
     ({ path, body }) => `${createHash("md5").update(body).digest("hex")}  ${path}\n`,
   );
-  const scripts = ["postinst", "prerm", "postrm"].map((path) => ({
+  const scripts = ["preinst", "postinst", "prerm", "postrm"].map((path) => ({
     path,
     body: read(`debian/${path}`),
     mode: 0o755,

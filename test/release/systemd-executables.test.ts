@@ -83,6 +83,25 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
     await succeeds("systemctl restart frond && : </dev/tcp/127.0.0.1/4222");
   });
 
+  test("an update that refuses the configuration leaves the previous version running", async () => {
+    // This stands for an older release, which accepts the file.
+    const older = "#!/bin/sh\\nexec /usr/bin/older-server --config /etc/frond/sound.conf\\n";
+    await succeeds(`cp ${CONFIG} /etc/frond/sound.conf; chmod 644 /etc/frond/sound.conf
+      cd /usr/bin; mv frond-server older-server; printf '${older}' >frond-server; chmod 755 frond-server`);
+    await restartWith(`${SOUND}authorization { token: "" }`);
+    for (const command of ["dpkg --install /frond.deb", "dpkg --configure frond"]) {
+      match(await fails(command), /server\.conf:5:\d+: token is unset or empty.*give it a value/);
+      await succeeds("systemctl is-active frond && : </dev/tcp/127.0.0.1/4222");
+    }
+    // The next boot starts the same executable.
+    await succeeds("systemctl restart frond");
+    configure(SOUND);
+    await succeeds("dpkg --configure frond");
+    await succeeds("cmp /usr/bin/frond-server /usr/bin/older-server && systemctl is-active frond");
+    doesNotMatch(await succeeds("ls /usr/lib/frond"), /previous|waiting/);
+    await succeeds("rm /usr/bin/older-server /etc/frond/sound.conf");
+  });
+
   test("the server has one heap, and trims it within the unit's filter of system calls", async (t) => {
     // glibc logs the symbol when the server loads it.
     const dropIn = "/run/systemd/system/frond.service.d/trim.conf";
