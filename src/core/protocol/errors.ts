@@ -48,6 +48,7 @@ export const WIRE_ERRORS = {
   ),
   stale: error("Stale Connection", "Stale Connection", null),
   invalidSubject: error("Invalid Subject", null, null),
+  longQueueName: error("Queue Name Or Subscription ID Too Long", null, null),
   invalidPublishSubject: error("Invalid Publish Subject", null, null),
   invalidSubscription: error("Invalid Subscription", null, null),
   leafWrongPort: error("attempted to connect to leaf node port", "Incorrect Port", "error"),

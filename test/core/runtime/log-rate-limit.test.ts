@@ -79,6 +79,12 @@ test("the lines that were left out are counted when the link ends", () => {
   assert.ok(rig.log.includes("error 7 lines like those before were not logged"));
 });
 
+test("a queue name that is too long is not called an invalid subject", () => {
+  const rig = new Rig({ maxControlLine: 40_000 });
+  const link = rig.client(`SUB a ${"q".repeat(17_000)} 9\r\n`);
+  assert.match(rig.textOf(link.id), /-ERR 'Queue Name Or Subscription ID Too Long'/);
+});
+
 for (const [bound, kind, text] of [
   ["max_sub_tokens", "leaf", `LS+ ${"a.".repeat(3000)}a\r\n`],
   ["queue_name_length", "leaf", `LS+ a ${"q".repeat(17_000)} 1\r\n`],

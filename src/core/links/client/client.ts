@@ -270,7 +270,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
             ? "queue_name_length"
             : exceededLimit(engine, { subject, queue, sid });
         if (limit !== null) engine.limits.report(limit, link.account.name);
-        refuse(engine, link, "invalidSubject");
+        refuse(engine, link, isLong ? "longQueueName" : "invalidSubject");
         return;
       }
       const sub = newSubscription(engine, link, { subject, queue, sid });
