@@ -86,7 +86,7 @@ export async function applyReload(
       before.tls !== null && options.tls !== null && certificates !== fingerprints(server);
     if (isRenewed && !lines.includes(renewed)) lines.unshift(renewed);
     for (const line of lines) server.log("notice", "", line);
-    // `update` passes the same list, so that remotes which a program disabled or removed stay so.
+    // `update` passes the same list, so that remotes which a program removed stay so.
     if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
     // Every remote dials with the listener's pins, including those that a program has added.
     if (String(before.leafnodes.tls?.pinnedCerts) !== String(options.leafnodes.tls?.pinnedCerts))
@@ -143,12 +143,16 @@ function reloadRemotes(server: ReloadHost, options: Options): void {
   );
   for (const remote of server.remotes.all.slice()) {
     const { identity } = remote;
-    const next = wanted.get(identity);
+    const given = wanted.get(identity);
     wanted.delete(identity);
-    if (next === undefined) {
-      if (remote.addedByProgram) continue;
-      server.remotes.remove(remote);
-    } else if (next.disabled !== remote.options.disabled) {
+    if (given === undefined) {
+      if (!remote.addedByProgram) server.remotes.remove(remote);
+      continue;
+    }
+    const { disabled } = given.disabled === remote.isConfiguredOff ? remote.options : given;
+    const next = { ...given, disabled };
+    remote.isConfiguredOff = given.disabled;
+    if (disabled !== remote.options.disabled) {
       remote.replaceOptions(next);
       if (next.disabled) remote.stop("Client Closed", false);
       else remote.start();

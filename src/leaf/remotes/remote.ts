@@ -38,6 +38,8 @@ export class Remote extends RemoteHistory {
   readonly identity: string;
   /** Added through the library, so a reload keeps it. */
   addedByProgram = false;
+  /** The configured `disabled`. A reload overrides `disable` and `enable` only if it changes this. */
+  isConfiguredOff: boolean;
   connector: Connector;
   /** A hub has required TLS, so later connections use it. */
   isTlsRequired = false;
@@ -65,6 +67,7 @@ export class Remote extends RemoteHistory {
     super(clock.now());
     this.id = id;
     this.options = options;
+    this.isConfiguredOff = options.disabled;
     this.identity = remoteIdentity(options);
     this.#host = host;
     this.connector = this.#newConnector();

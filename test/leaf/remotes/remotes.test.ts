@@ -78,6 +78,22 @@ test("a link is disabled and enabled, and a reload leaves what a program added",
   assert.equal(leaf.remotes.get(id)?.link?.id, link);
 });
 
+test("a reload overrides disable and enable only if it changes the remote's own setting", async (t) => {
+  const options = (disabled: boolean) => ({
+    leafnodes: { remotes: [{ url: "nats://127.0.0.1:1", disabled }] },
+  });
+  const leaf = await server(t, options(false));
+  const isOffAfterReload = async (disabled: boolean): Promise<boolean> => {
+    await leaf.reload(options(disabled));
+    return leaf.remotes.get(1)?.state === "disabled";
+  };
+  leaf.remotes.disable(1);
+  assert.deepEqual([await isOffAfterReload(false), await isOffAfterReload(true)], [true, true]);
+  leaf.remotes.enable(1);
+  assert.deepEqual([await isOffAfterReload(true), await isOffAfterReload(false)], [false, false]);
+  assert.deepEqual([await isOffAfterReload(true), await isOffAfterReload(false)], [true, false]);
+});
+
 test("rotated credentials are used at once, and kept by a reload that names the old ones", async (t) => {
   const hub = await server(t, {
     ...hubOptions,
