@@ -5,7 +5,7 @@ export interface Plan {
   readonly price: string;
   readonly default: boolean;
   readonly email: string;
-  readonly limits: Readonly<Record<"conn" | "leaf" | "data" | "payload", number>>;
+  readonly limits: Readonly<Record<"conn" | "leaf" | "subs" | "data" | "payload", number>>;
 }
 
 export interface Account {
@@ -37,10 +37,13 @@ export async function request<T>(
       ...(proof && { authorization: `Nkey ${proof}` }),
     },
     ...(body && { body: JSON.stringify(body) }),
+  }).catch(() => {
+    throw new Error("the service does not answer. Try again later");
   });
-  const json: unknown = await answer.json();
-  if (!answer.ok) throw new Error((json as { error: { message: string } }).error.message);
-  return json as T;
+  // A proxy's error page is not JSON.
+  const json = (await answer.json().catch(() => null)) as { error?: { message?: string } } | null;
+  if (answer.ok && json !== null) return json as T;
+  throw new Error(json?.error?.message ?? `the service does not answer (HTTP ${answer.status})`);
 }
 
 export const OPERATOR_URL = new URL("jwt/v1/operator", location.href).href;

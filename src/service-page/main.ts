@@ -38,6 +38,7 @@ function limit(value: number, show: (value: number) => string = String): string 
 
 function say(text: string, className = ""): void {
   Object.assign(byId("message"), { textContent: capitalised(text), className });
+  if (text !== "") byId("message").scrollIntoView({ block: "nearest" });
 }
 
 const sayError = (error: unknown): void => say((error as Error).message, "bad");
@@ -51,7 +52,7 @@ async function attempt(button: HTMLElement | null, work: () => Promise<void>): P
   } catch (error) {
     sayError(error);
     // Return the focus to the button for keyboard users.
-    button?.focus();
+    button?.focus({ preventScroll: true });
   }
 }
 
@@ -66,6 +67,7 @@ function planItem({ name, price, limits, ...plan }: Plan): HTMLElement {
   const allowed = facts([
     ["Connections", limit(limits.conn)],
     ["Leaf nodes", limit(limits.leaf)],
+    ["Subscriptions", limit(limits.subs)],
     ["Data a month", limit(limits.data, bytes)],
     ["Largest message", limit(limits.payload, bytes)],
   ]);
@@ -142,7 +144,11 @@ function showAccount({ pending, reason, ...account }: Account, usage: Usage): vo
 function offerLogin(): void {
   const proofs = byId("proof") as HTMLTextAreaElement;
   let account = "";
+  /** A signature works only once, so its answer is kept for a second try with the other one. */
+  let answered: { show?: Account; usage?: Usage } = {};
   onSubmit("ask", async () => {
+    byId("account").hidden = true;
+    answered = {};
     account = (byId("id") as HTMLInputElement).value.trim();
     const answers = await Promise.all(
       ["show", "usage"].map((action) =>
@@ -156,20 +162,26 @@ function offerLogin(): void {
     proofs.focus();
   });
   onSubmit("prove", async () => {
-    const [show = "", usage = "none"] = proofs.value.trim().split(/\s+/);
-    const path = `accounts/${encodeURIComponent(account)}`;
-    showAccount(
-      await request<Account>(path, { proof: show }),
-      await request<Usage>(`${path}/usage`, { proof: usage }),
+    const words = proofs.value.split(/\s+/);
+    const [show, usage] = ["show", "usage"].map((action) =>
+      words.find((word) => word.split(".")[1] === action),
     );
+    if (show === undefined || usage === undefined) {
+      const missing = show === usage ? "both are" : `the ${show ? "second" : "first"} is`;
+      throw new Error(`the command prints two signatures, and ${missing} missing. Paste all of its output`);
+    }
+    const path = `accounts/${encodeURIComponent(account)}`;
+    answered.show ??= await request<Account>(path, { proof: show });
+    answered.usage ??= await request<Usage>(`${path}/usage`, { proof: usage });
+    showAccount(answered.show, answered.usage);
     byId("prove").hidden = true;
   });
 }
 
 function offerConfirmation(): void {
-  const token = new URLSearchParams(location.search).get("token");
-  // Remove the secret from the address bar, where others could read it.
-  history.replaceState(null, "", location.pathname);
+  const token: unknown = new URLSearchParams(location.search).get("token") ?? history.state;
+  // Others could read the secret in the address bar. A reload finds it in the history's state.
+  history.replaceState(token, "", location.pathname);
   byId("home").hidden = byId("lead").hidden = true;
   byId("verify").hidden = false;
   const confirm = async (): Promise<void> => {

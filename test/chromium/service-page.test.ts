@@ -33,12 +33,24 @@ test(
     const conf = await page.innerText("#leaf-conf span");
     const { remotes } = loadConfigText(nodeHost(), conf).options.leafnodes;
     equal(remotes[0]?.urls[0]?.text, (await rig.ask("GET", "/api/v1/service")).body["leaf_url"]);
-    await shows(/Developer[\s\S]*50[\s\S]*5 GB/);
+    await shows(/Developer[\s\S]*Subscriptions\s+50[\s\S]*5 GB/);
     await page.fill("#id", account.key);
     await page.click("text=Continue");
     await shows(/frond plan sign --account \S+ \S+ \S+/);
     const challenges = (await page.innerText("#sign span")).split(" ").slice(-2);
-    await page.fill("#proof", challenges.map((one) => rig.sign(account, one)).join("\n"));
+    const signatures = challenges.map((one) => rig.sign(account, one));
+    for (const [pasted, error] of [
+      [signatures[0], /the second is missing/],
+      [signatures[1], /the first is missing/],
+      [signatures.join(" ").slice(0, -5), /not signed/],
+    ] as const) {
+      await page.fill("#proof", pasted ?? "");
+      await page.click("text=Show my account");
+      await shows(error);
+    }
+    // The browser logs the refused request.
+    faults.length = 0;
+    await page.fill("#proof", signatures.join("\n"));
     await page.click("text=Show my account");
     await shows(/shop[\s\S]+Plan\s+Free[\s\S]*0 B of 1 GB/);
     await shows(/suspended by the operator of this service: <b>unpaid<\/b>\./);
@@ -52,6 +64,11 @@ test(
     await page.click("text=Show my account");
     await page.waitForSelector("#message.bad");
     equal(await page.innerText(":focus"), "Show my account");
+    const bottom = "document.getElementById('message').getBoundingClientRect().bottom";
+    equal(await page.evaluate(`${bottom} <= innerHeight + 1`), true);
+    await page.route("**/api/**", (route) => route.abort());
+    await page.click("text=Continue");
+    await shows(/The service does not answer/);
   },
 );
 
@@ -67,6 +84,7 @@ test(
     await shows(/Confirm your address/);
     equal(await rig.planOf(account), "Free");
     equal(await page.evaluate("location.search"), "");
+    await page.reload();
     await page.click("#confirm");
     await shows(/The plan of shop is now Developer/);
     equal(await rig.planOf(account), "Developer");
