@@ -38,6 +38,8 @@ test(
     await o.publish("telemetry.a.level", first);
     await charted("1 reading of 4.2");
     equal(await page.evaluate(IS_DRAWN), true);
+    // The device has sent no status, so only its reading tells when it was online.
+    await page.getByText(/Offline, last seen/).waitFor();
 
     const uncertain = `{"published":"${ago(1e9)}","time_uncertain":true,"value":99}`;
     for (const payload of [first, uncertain, stamped(ago(0), '"off"'), stamped(ago(0), '"-3,0"')])

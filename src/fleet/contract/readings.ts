@@ -20,6 +20,8 @@ export const RANGES: ReadonlyMap<string, number> = new Map([
 export interface SensorSummary {
   /** In seconds. Null if the hub has no reading. */
   readonly last_reading_age: number | null;
+  /** When the hub last stored a reading, which the device was online to send. */
+  readonly last_stored?: string | undefined;
   /** Scripts may read this field of `ls --silent --json`. */
   readonly is_spare: false;
   readonly silent_sensors: number;

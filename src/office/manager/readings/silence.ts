@@ -2,6 +2,7 @@
 import type { Millis } from "../../../core/index.ts";
 import { readingsPrefix, type SensorSummary } from "../../../fleet/contract/readings.ts";
 import { inParallel, type JetStreamApi } from "../api.ts";
+import { dateOf } from "../device-row.ts";
 import { ReadBudget } from "./budget.ts";
 import { decodeReading, trustedTime } from "./decode.ts";
 import {
@@ -62,9 +63,13 @@ export class SilenceCheck {
     if (watched.length === 0 && (total > 0 || this.#isIgnored(`${prefix}>`))) return null;
     const [budget, now] = [new ReadBudget(this.#api, Infinity, MAX_BYTES), clock()];
     const times: number[] = [];
+    let lastStored = 0;
     for (const { config } of new Set(listed.map(({ stream }) => stream))) {
       const last = await budget.one(config.name, { last_by_subj: `${prefix}>` });
-      if (last !== null) times.push(trustedTime(decodeReading(last)));
+      if (last === null) continue;
+      const reading = decodeReading(last);
+      times.push(trustedTime(reading));
+      lastStored = Math.max(lastStored, reading.stored);
     }
     const regular = watched.filter(mayHaveRhythm);
     const sensors = await readSensors(budget, regular.slice(0, MAX_SUBJECTS));
@@ -87,6 +92,7 @@ export class SilenceCheck {
     return {
       last_reading_age:
         times.length === 0 ? null : Math.max(0, Math.floor((now - Math.max(...times)) / 1000)),
+      last_stored: dateOf(lastStored),
       is_spare: false,
       silent_sensors: silent.length,
       silent_subjects: silent.slice(0, MAX_NAMED),

@@ -1,5 +1,6 @@
 /** The filters and orders that both device lists have: the roster, and a fleet in streams. */
 import { type Expiring, expiryOf } from "../../../../monitoring/roster/device-status.ts";
+import { matchNames } from "../../../../office/manager/requests/name-patterns.ts";
 
 export interface Listed extends Expiring {
   readonly name: string;
@@ -50,7 +51,10 @@ export function selected<Device extends Listed>(
   { online, offline, expiring, reverse }: Selection,
   order: Order<Device>,
 ): Device[] {
-  const wanted = words.map((word) => word.toLowerCase());
+  // A word with `*` names devices, as it does for a request.
+  const patterns = words.filter((word) => word.includes("*"));
+  const named = new Set(matchNames(patterns, devices.map(({ name }) => name)).flat());
+  const wanted = words.filter((word) => !word.includes("*")).map((word) => word.toLowerCase());
   const found = devices.filter((device) => {
     const { name, login, ip, hub_url, version, state } = device;
     const text = [name, login, ip, version].filter(Boolean).join(" ").toLowerCase();
@@ -60,6 +64,7 @@ export function selected<Device extends Listed>(
     return (
       (state === "online" ? offline : online) !== true &&
       (expiring === undefined || expiryOf(device) <= now + expiring) &&
+      (patterns.length === 0 || named.has(name)) &&
       wanted.every((word) => text.includes(word) || isHub(word))
     );
   });

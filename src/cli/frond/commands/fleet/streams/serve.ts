@@ -36,6 +36,8 @@ interface Site {
   readonly readings: Readings;
   readonly views: ReadonlyMap<string, View>;
   readonly downloads: Downloads | null;
+  /** Throws while the connection to the hub is down. A request would only time out then. */
+  readonly checkHub: () => void;
   /** The host names besides localhost and IP addresses. Null allows all. */
   readonly hosts: readonly string[] | null;
 }
@@ -52,12 +54,13 @@ export async function serveFleet(api: JetStreamApi, flags: ServeFlags): Promise<
   ]);
   const readings = new Readings(api, flags.readings, isIgnored);
   const downloads = flags.readings === true ? new Downloads(api) : null;
+  const checkHub = watchHub(api);
   const server = createServer((request, response) => {
     const isLocal = isLoopback((server.address() as AddressInfo).address);
     const hosts = flags.allowHost ?? (isLocal ? [] : null);
     for (const header of Object.entries({ ...SECURITY_HEADERS, "Cache-Control": "no-store" }))
       response.setHeader(...header);
-    void route(response, { readings, views, downloads, hosts })
+    void route(response, { readings, views, downloads, hosts, checkHub })
       .catch((error: unknown) =>
         refusal(error instanceof MonitorError ? error : new MonitorError(500, messageOf(error))),
       )
@@ -92,6 +95,19 @@ export async function serveFleet(api: JetStreamApi, flags: ServeFlags): Promise<
   if (error !== null) throw error;
 }
 
+function watchHub({ nc }: JetStreamApi): Site["checkHub"] {
+  let lost: string | null = null;
+  void (async () => {
+    for await (const status of nc.status()) {
+      if (status.type === "disconnect") lost = status.server;
+      else if (status.type === "reconnect") lost = null;
+    }
+  })();
+  return () => {
+    if (lost !== null) throw new MonitorError(503, `cannot connect to the hub at ${lost}`);
+  };
+}
+
 /** Answers and payloads keep their line breaks and tabs. */
 function escapeLines(member: string, value: unknown): unknown {
   return typeof value === "string" && (member === "answer" || member === "payload")
@@ -102,7 +118,7 @@ function escapeLines(member: string, value: unknown): unknown {
 /** Null if it has sent the response itself. */
 async function route(
   response: ServerResponse,
-  { readings, views, downloads, hosts }: Site,
+  { readings, views, downloads, hosts, checkHub }: Site,
 ): Promise<Reply | null> {
   const request = response.req;
   if (!["GET", "HEAD"].includes(request.method ?? ""))
@@ -127,7 +143,9 @@ async function route(
     return downloads.send(new URLSearchParams(search), response).then(() => null);
   const view = views.get(path);
   if (view !== undefined) {
-    const body = JSON.stringify(await view(readings, new URLSearchParams(search)), escapeLines);
+    checkHub();
+    const data = await view(readings, new URLSearchParams(search)).finally(checkHub);
+    const body = JSON.stringify(data, escapeLines);
     return { status: 200, headers: { "Content-Type": "application/json" }, body };
   }
   if (!path.startsWith("/ui/")) throw new MonitorError(404, "page not found");

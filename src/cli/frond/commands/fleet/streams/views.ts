@@ -75,8 +75,8 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
   if (!Object.hasOwn(STREAM_ORDERS, sort))
     throw new MonitorError(400, "devices cannot be sorted by that column");
   const fleet = await checkedFleet(readings);
-  const words = (query.get("q") ?? "").toLowerCase().split(" ");
-  const [online, offline] = ["online", "offline"].map((state) => words.includes(state)) as [
+  const words = (query.get("q") ?? "").split(" ");
+  const [online, offline] = ["online", "offline"].map((state) => words.some((word) => word.toLowerCase() === state)) as [
     boolean,
     boolean,
   ];
@@ -86,7 +86,7 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
     ["last-seen", "waiting", "spool", "discarded"].includes(sort);
   const found = selectDevices(
     fleet,
-    words.filter((word) => !/^o(n|ff)line$/.test(word)),
+    words.filter((word) => !/^o(n|ff)line$/i.test(word)),
     { online, offline, sort, reverse },
   );
   const rankOf = (device: StreamDevice): number => Number(isNeverSeen(device, fleet));
