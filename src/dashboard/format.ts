@@ -1,4 +1,5 @@
 /** Formats numbers, sizes and times for the page. */
+import { sizeText } from "../monitoring/dashboard/sizes.ts";
 import type { SpoolSize, TopologyNode } from "../monitoring/dashboard/views.ts";
 
 export { roughDuration as duration } from "../monitoring/link-status.ts";
@@ -16,7 +17,6 @@ export const KIND_NAMES: Readonly<Record<TopologyNode["kind"], string>> = {
 
 const WHOLE = new Intl.NumberFormat("en");
 const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
-const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
 export const count = (value: number): string => WHOLE.format(value);
 
@@ -25,11 +25,7 @@ export const plural = (value: number, noun: string): string =>
 
 export const rate = (value: number): string => SHORT.format(value < 10 ? value : Math.round(value));
 
-export function size(bytes: number): string {
-  const power = Math.min(SIZE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  const value = bytes / 1024 ** power;
-  return `${Number(value.toFixed(power === 0 || value >= 100 ? 0 : 1))}\u00a0${SIZE_UNITS[power]}`;
-}
+export const size = (bytes: number): string => sizeText(bytes, "\u00a0");
 
 /** "540 of 10,000 msgs", or "540 msgs" without a limit. */
 export const spoolCount = ({ msgs, maxMsgs }: SpoolSize, noun: string): string =>
@@ -58,5 +54,6 @@ export const sentence = (text: string): string =>
 
 export const linkHref = (key: string): string => `#/link/${encodeURIComponent(key)}`;
 
-export const messagesHref = (source: string, name = ""): string =>
-  `#/messages/${source}/${encodeURIComponent(name)}`;
+/** `account` owns the named item. A user of another account gets a notice instead. */
+export const messagesHref = (source: string, name = "", account = ""): string =>
+  `#/messages/${[source, name, account].filter(Boolean).map(encodeURIComponent).join("/")}`;

@@ -168,7 +168,9 @@ function offerLogin(): void {
     );
     if (show === undefined || usage === undefined) {
       const missing = show === usage ? "both are" : `the ${show ? "second" : "first"} is`;
-      throw new Error(`the command prints two signatures, and ${missing} missing. Paste all of its output`);
+      throw new Error(
+        `the command prints two signatures, and ${missing} missing. Paste all of its output`,
+      );
     }
     const path = `accounts/${encodeURIComponent(account)}`;
     answered.show ??= await request<Account>(path, { proof: show });

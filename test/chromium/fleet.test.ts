@@ -110,7 +110,9 @@ test(
 
     const get = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text();
     match(await get("/ui/api/devices"), /"online":3,"offline":47,"unknown":0,/);
-    deepEqual((await get("/ui/api/devices?sort=name&q=*p-3*0")).match(/(?<="name":")[^"]*/g), ["pump-30"]);
+    deepEqual((await get("/ui/api/devices?sort=name&q=*p-3*0")).match(/(?<="name":")[^"]*/g), [
+      "pump-30",
+    ]);
     match(await get("/ui/api/devices?sort=name"), /"rows":\[\{"name":"a",/);
     match(await get("/ui/api/device?name=a"), /"state":"offline",.*"level":"off",/);
     equal((await get("/metrics")).match(/^frond_device_up\{.*\} 0$/gm)?.length, 47);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Views } from "../../src/monitoring/dashboard/views.ts";
 import type { Server } from "../../src/server/index.ts";
 import { Key } from "../auth/fixtures.ts";
+import { reservePorts } from "../support/ports.ts";
 import { credsFile, Operator, user } from "./operators.ts";
 import { dialPlain, start, until } from "./peers.ts";
 
@@ -42,6 +43,8 @@ for (const isPageOpen of [true, false])
       const [link] = (await view(hub, "links", `q=${word}`)).rows;
       deepEqual([link?.name, link?.account, link?.accountName], ["pump-1", account.public, "acme"]);
     }
+    for (const word of ["", "acme", account.public])
+      equal((await view(hub, "explain", `subject=a&acc=${word}`)).account, account.public);
   });
 
 test("an event says if a connection has no account, because it did not log in", async (t) => {
@@ -54,4 +57,19 @@ test("an event says if a connection has no account, because it did not log in", 
     events.replace(/\d+/, "N"),
     "Client N (not logged in) disconnected: Authentication Failure",
   );
+});
+
+test("a reconnect does not list an earlier outage's error again", async (t) => {
+  const [port = 0] = await reservePorts(1);
+  const leafnodes = { reconnect: 20, remotes: [{ url: `nats://127.0.0.1:${port}` }] };
+  const { server } = await start(t, { httpPort: -1, ui: { token: "t" }, leafnodes });
+  await until("a failed attempt", () => server.remotes.get(1)?.lastError !== "");
+  await start(t, { leafnodes: { host: "127.0.0.1", port } });
+  await server.ready({ links: true, timeout: 120_000 });
+  await view(server, "status");
+  const action = { method: "POST", headers: { "X-Frond-Token": "t" } };
+  await fetch(`${server.monitoringUrl}/ui/api/remotes/1/reconnect`, action);
+  const events = await eventsOf(server);
+  match(events, /went down/);
+  ok(!events.includes("refused"), events);
 });

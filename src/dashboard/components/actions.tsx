@@ -47,10 +47,15 @@ function Confirmation({ name, remoteId, action, done }: ConfirmationProps): VNod
   const dialog = useRef<HTMLDialogElement>(null);
   const [token, setToken] = useState(acceptedToken);
   const [error, setError] = useState("");
+  // A double click submits twice before the page renders again.
+  const isSent = useRef(false);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
+    if (isSent.current) return;
+    isSent.current = true;
     const failure = await act(remoteId, action, token);
+    isSent.current = failure === null;
     if (failure !== null) return setError(sentence(failure.text));
     acceptedToken = token;
     dialog.current?.close();

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { MessageViews } from "../../monitoring/dashboard/message-views.ts";
 import type { Failure } from "../api.ts";
+import { clockTime } from "../format.ts";
 import { Field, MessageList, submitted } from "./list.tsx";
 import { ask } from "./session.ts";
 
@@ -46,11 +47,14 @@ export function LiveSubject(): VNode {
 
 function Watch({ subject, announce }: { subject: string; announce: boolean }): VNode {
   const [isPaused, setPaused] = useState(false);
-  const [seen, setSeen] = useState<Partial<MessageViews["watch"]> & { failure?: Failure }>({});
+  const [seen, setSeen] = useState<
+    Partial<MessageViews["watch"]> & { failure?: Failure; gapAt?: number }
+  >({});
   useEffect(() => {
     if (isPaused) return undefined;
     let timer = 0;
     let isCurrent = true;
+    let hasBegun = false;
     const poll = async (): Promise<void> => {
       const result = document.hidden
         ? null
@@ -61,7 +65,11 @@ function Watch({ subject, announce }: { subject: string; announce: boolean }): V
         // Each further attempt would log another violation.
         if ([400, 403].includes(result.failure.status)) return setPaused(true);
       } else if (result !== null) {
-        setSeen(({ rows = [], isSampled = false }) => ({
+        // The server ends a subscription that nobody has asked for, as while the tab is hidden.
+        const isGap = hasBegun && result.data.isNew;
+        hasBegun = true;
+        setSeen(({ rows = [], isSampled = false, gapAt = 0 }) => ({
+          gapAt: isGap ? Date.now() : gapAt,
           rows: [...result.data.rows.toReversed(), ...rows].slice(0, MAX_ROWS),
           isSampled: isSampled || result.data.isSampled,
         }));
@@ -78,9 +86,14 @@ function Watch({ subject, announce }: { subject: string; announce: boolean }): V
   return (
     <MessageList
       title={subject}
-      note={
-        seen.isSampled ? "Newest first. The subject is busy, so this is a sample." : "Newest first."
-      }
+      note={[
+        "Newest first.",
+        seen.isSampled && "The subject is busy, so this is a sample.",
+        seen.gapAt &&
+          `The view was interrupted until ${clockTime(seen.gapAt)}, so messages may be missing.`,
+      ]
+        .filter(Boolean)
+        .join(" ")}
       rows={seen.rows}
       failure={seen.failure}
       empty={isPaused ? "Paused." : "Waiting for messages…"}

@@ -11,7 +11,7 @@ const SOURCES = { live: "Live", spool: "Spools", stream: "Streams", bucket: "Buc
 
 export function Messages({ status, path }: { status: Status; path: readonly string[] }): VNode {
   const { who, problem } = useSession();
-  const [source = "live", chosen = ""] = path;
+  const [source = "live", chosen = "", owner = ""] = path;
   if (!status.showsMessages)
     return (
       <p class="card empty">
@@ -20,6 +20,7 @@ export function Messages({ status, path }: { status: Status; path: readonly stri
       </p>
     );
   if (who === null) return <LoginForm problem={problem} />;
+  const isForeign = owner !== "" && owner !== who.accountId;
   return (
     <>
       <div class="link-head">
@@ -41,9 +42,14 @@ export function Messages({ status, path }: { status: Status; path: readonly stri
           <button onClick={logOut}>Log out</button>
         </p>
       </div>
+      {isForeign && (
+        <p class="card empty">
+          This {source} belongs to another account. Log in as one of its users to read it.
+        </p>
+      )}
       {source === "live" && <LiveSubject />}
-      {source === "spool" && <Spools key={chosen} chosen={chosen} />}
-      {(source === "stream" || source === "bucket") && (
+      {!isForeign && source === "spool" && <Spools key={chosen} chosen={chosen} />}
+      {!isForeign && (source === "stream" || source === "bucket") && (
         <Browse key={`${source} ${chosen}`} kind={source} chosen={chosen} />
       )}
     </>

@@ -1,5 +1,6 @@
 /** One link's page: its state, its last error, the charts and the actions. */
 import type { VNode } from "preact";
+import { spoolKey } from "../../monitoring/dashboard/message-views.ts";
 import type { LinkView, Status } from "../../monitoring/dashboard/views.ts";
 import { useView } from "../api.ts";
 import { Actions } from "../components/actions.tsx";
@@ -81,7 +82,15 @@ function Details({
             ))}
         </dl>
         {spool && (
-          <a href={messagesHref("spool", String(remoteId ?? ""))}>Oldest messages in the spool</a>
+          <a
+            href={messagesHref(
+              "spool",
+              spoolKey(remoteId, link.spoolPeer ?? link.name),
+              link.account,
+            )}
+          >
+            Oldest messages in the spool
+          </a>
         )}
       </section>
       <Charts link={link} times={times} series={series} />

@@ -44,14 +44,14 @@ const COLUMNS: readonly Column<StreamRow>[] = [
   {
     title: "Stream",
     look: "wide",
-    cell: ({ name, accountName, error }) => (
+    cell: ({ name, account, accountName, error }) => (
       <>
         <Pair below={accountName}>
           <a
             href={
               name.startsWith("KV_")
-                ? messagesHref("bucket", name.slice(3))
-                : messagesHref("stream", name)
+                ? messagesHref("bucket", name.slice(3), account)
+                : messagesHref("stream", name, account)
             }
           >
             {name}

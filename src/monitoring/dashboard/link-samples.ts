@@ -1,5 +1,5 @@
 /** Turns a `/linkz` report, of this server or another, into one sample per link of any kind. */
-import { each, friendlyBytes, gather, parseDuration, type Task } from "../../core/index.ts";
+import { each, gather, parseDuration, type Task } from "../../core/index.ts";
 import {
   absentLeafText,
   linkHealth,
@@ -18,6 +18,7 @@ import {
 } from "../link-status.ts";
 import { type DeviceEntry, deviceStatus } from "../roster/device-status.ts";
 import { linkKey, remoteKey } from "./background-samples.ts";
+import { sizeText } from "./sizes.ts";
 import type { Flow, LinkKind, LinkRow } from "./views.ts";
 
 const TOP_SUBJECTS = 5;
@@ -87,15 +88,17 @@ export function* linkSamples(report: FullReport): Task<LinkSample[]> {
   const { now } = report;
   const samples = yield* gather(report.remotes, (entry) => remoteSample(entry, now));
   const keys = new Set<string>();
+  const peers = new Map<number | null | undefined, string>();
+  yield* each(report.spools ?? [], ({ link_id: id, peer }) => peers.set(id, peer));
   yield* each(report.accepted, (entry) => {
-    const sample = leafSample(entry, now);
+    const sample = { ...leafSample(entry, now), spoolPeer: peers.get(entry.link.id) };
     // One leaf node can have several links into the same account.
     samples.push(keys.has(sample.key) ? { ...sample, key: sample.key + entry.link.id } : sample);
     keys.add(sample.key);
   });
   const unused = new Map<string, { spool: SpoolEntry; sample: LinkSample }>();
   yield* each(report.spools ?? [], ({ peer, account, link_id: id, moved_to: member, spool }) => {
-    const absent = plainSample("leaf", peer, account);
+    const absent = { ...plainSample("leaf", peer, account), spoolPeer: peer };
     if (typeof id === "number" || keys.has(absent.key)) return;
     if (member !== undefined && spool.msgs === 0) return;
     const sample: LinkSample =
@@ -108,7 +111,8 @@ export function* linkSamples(report: FullReport): Task<LinkSample[]> {
   yield* each(report.offline ?? [], (device) => {
     const key = device.spool ? linkKey("leaf", device.account, device.spool.peer) : "";
     const outage = Date.parse(now) - Date.parse(device.since);
-    const sample = withWaitingSpool(offlineSample(device, now), unused.get(key)?.spool, outage);
+    const offline = { ...offlineSample(device, now), spoolPeer: device.spool?.peer };
+    const sample = withWaitingSpool(offline, unused.get(key)?.spool, outage);
     claimed.add(key);
     // A browser tab may use the name of an offline device.
     if (!keys.has(sample.key)) samples.push(sample);
@@ -201,9 +205,9 @@ function wireDetails(way: string, entry: Partial<WireEntry> = {}): LinkSample["d
   if (bytes === undefined) return [];
   const subjects = top
     .slice(0, TOP_SUBJECTS)
-    .map((one) => `${one.subject} (${friendlyBytes(one.bytes)})`);
+    .map((one) => `${one.subject} (${sizeText(one.bytes)})`);
   return [
-    [`Wire bytes ${way}`, `${friendlyBytes(bytes)}, compression ratio ${ratio}`],
+    [`Wire bytes ${way}`, `${sizeText(bytes)}, compression ratio ${ratio}`],
     [`Costliest subjects ${way}`, subjects.join(", ") || "None"],
   ];
 }
@@ -220,6 +224,7 @@ function remoteSample(entry: RemoteEntry, now: string): LinkSample {
     address,
     error: entry.last_error ?? "",
     errorAt: entry.last_error_at,
+    isErrorOld: Date.parse(entry.last_error_at ?? "") < Date.parse(entry.changed),
     details: [
       ...sample.details,
       ["Failed attempts", String(entry.attempts)],

@@ -31,12 +31,21 @@ interface StoredPage {
   readonly next: number | null;
 }
 
+/** Identifies a spool within its account. A leaf node's name may be a number. */
+export const spoolKey = (remoteId: number | null, peer: string): string =>
+  remoteId === null ? `leaf ${peer}` : `${remoteId}`;
+
 /** The answer of each path below `/ui/api/messages/`. */
 export interface MessageViews {
   readonly open: { readonly session: string; readonly nonce: string };
-  readonly login: { readonly user: string; readonly account: string };
+  readonly login: Readonly<Record<"user" | "account" | "accountId", string>>;
   readonly logout: null;
-  readonly watch: { readonly rows: readonly MessageRow[]; readonly isSampled: boolean };
+  /** `isNew`: the subscription began with this request, so earlier messages are missing. */
+  readonly watch: {
+    readonly rows: readonly MessageRow[];
+    readonly isSampled: boolean;
+    readonly isNew: boolean;
+  };
   readonly unwatch: null;
   readonly streams: readonly string[];
   readonly stream: StoredPage;

@@ -181,6 +181,23 @@ function* streamRow(account: string, stream: StreamView): Task<Omit<StreamRow, "
   };
 }
 
+/** The account of the first remote, or else one that has leaf links. */
+function usualAccount({ remotes, engine }: MonitorState, links: readonly LinkRow[]): string {
+  const linked = links.filter(({ kind }) => kind === "leaf").map(({ account }) => account);
+  const global = engine.global.name;
+  return (
+    remotes[0]?.account || (linked.includes(global) ? global : (linked.toSorted()[0] ?? global))
+  );
+}
+
+/** Takes an account's key, or the name that the dashboard shows for it. */
+function accountNamed({ engine: { accounts } }: MonitorState, name: string): string {
+  if (accounts.get(name) !== undefined) return name;
+  const [found, other] = [...accounts.values()].filter(({ nameTag }) => nameTag === name);
+  if (other === undefined) return found?.name ?? name;
+  throw new MonitorError(400, `several accounts have the name "${name}": give the key`);
+}
+
 /** `links` supplies the last known names of remotes that are down. */
 export function* explanation(
   state: MonitorState,
@@ -188,7 +205,7 @@ export function* explanation(
   links: readonly LinkRow[],
 ): Task<Views["explain"]> {
   const { subject, account } = explainOptions(query);
-  const name = account || state.remotes[0]?.account || state.engine.global.name;
+  const name = account ? accountNamed(state, account) : usualAccount(state, links);
   const found = yield* explainSubject(state, { subject, account: name });
   if (!found.accountKnown) throw new MonitorError(400, `this server has no account "${name}"`);
   const names = new Map(links.map((link) => [link.remoteId, link.name]));

@@ -54,10 +54,14 @@ export interface LinkRow {
   readonly error: string;
   /** Its date in RFC 3339, if that is known. */
   readonly errorAt?: string | undefined;
+  /** The error is from before the link last came up or went down. */
+  readonly isErrorOld?: boolean;
   readonly rtt: number | null;
   /** Null while the link is down, and until it has been sampled twice. */
   readonly rates: Flow | null;
   readonly spool: SpoolSize | null;
+  /** The leaf node that a hub's spool is for. */
+  readonly spoolPeer?: string | undefined;
   /** Further labels and values for the link's own page. */
   readonly details: readonly (readonly [string, string])[];
 }

@@ -109,8 +109,8 @@ export class Recording {
   *#sample(): Task {
     yield* this.#history.sample(this.#host.monitorState());
     const errors = new Map<string, string>();
-    for (const { key, kind, level, name, error } of this.#history.rows) {
-      if (level !== "down" || kind === "leaf" || error === "") continue;
+    for (const { key, kind, level, name, error, isErrorOld } of this.#history.rows) {
+      if (level !== "down" || kind === "leaf" || error === "" || isErrorOld === true) continue;
       errors.set(key, error);
       if (this.#errors.get(key) !== error)
         this.events.add(date(), "link", "down", `The ${kind} ${name} is down: ${error}`);

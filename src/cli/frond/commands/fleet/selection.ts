@@ -53,7 +53,12 @@ export function selected<Device extends Listed>(
 ): Device[] {
   // A word with `*` names devices, as it does for a request.
   const patterns = words.filter((word) => word.includes("*"));
-  const named = new Set(matchNames(patterns, devices.map(({ name }) => name)).flat());
+  const named = new Set(
+    matchNames(
+      patterns,
+      devices.map(({ name }) => name),
+    ).flat(),
+  );
   const wanted = words.filter((word) => !word.includes("*")).map((word) => word.toLowerCase());
   const found = devices.filter((device) => {
     const { name, login, ip, hub_url, version, state } = device;

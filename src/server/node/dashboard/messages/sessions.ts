@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { checksCertificates } from "../../../../auth/index.ts";
 import { type Millis, printable } from "../../../../core/index.ts";
-import type { MessageViews } from "../../../../monitoring/dashboard/message-views.ts";
+import { type MessageViews, spoolKey } from "../../../../monitoring/dashboard/message-views.ts";
 import { MonitorError } from "../../../../monitoring/index.ts";
 import { queryInt, queryText } from "../../../../monitoring/query.ts";
 import { MessageError } from "../../../../leaf/program/errors.ts";
@@ -28,8 +28,6 @@ interface Session {
 }
 
 type Answer = MessageViews[keyof MessageViews];
-
-const spoolKey = ({ remoteId, peer }: ProgramSpool): string => `${remoteId ?? peer}`;
 
 export class MessageSessions {
   readonly #host: DashboardHost;
@@ -138,12 +136,12 @@ export class MessageSessions {
         return bucketPage(viewer, selection);
       case "spools":
         return spools().map((one) => ({
-          key: spoolKey(one),
+          key: spoolKey(one.remoteId, one.peer),
           peer: printable(one.peer),
           messages: one.msgs,
         }));
       case "spool": {
-        const spool = spools().find((one) => spoolKey(one) === text("key"));
+        const spool = spools().find((one) => spoolKey(one.remoteId, one.peer) === text("key"));
         if (spool === undefined) throw new MonitorError(404, "this account has no such spool");
         return spoolPage(viewer, spool);
       }
@@ -167,6 +165,7 @@ export class MessageSessions {
     return {
       user: printable(user?.nameTag || (user?.identity ?? "").replace(/^\w+:/, "")),
       account: printable(account.label),
+      accountId: account.name,
     };
   }
 }

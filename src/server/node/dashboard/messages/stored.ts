@@ -85,14 +85,18 @@ async function* newestFirst(find: Find, start: number, end: number): AsyncGenera
   yield oldest;
 }
 
+function checkName(name: string, kind: string): void {
+  if (!/^[^\s.*>]+$/.test(name))
+    throw new MonitorError(400, `"${name}" is not a valid ${kind} name`);
+}
+
 /** One page of a stream. `shownAs` may change a message, or skip it by returning null. */
 export async function streamPage(
   viewer: Viewer,
   { name, filter, from, before }: Selection,
   shownAs = (message: RawMessage): Promise<RawMessage | null> => Promise.resolve(message),
 ): Promise<MessageViews["stream"]> {
-  if (!/^[^\s.*>]+$/.test(name))
-    throw new MonitorError(400, `"${name}" is not a valid stream name`);
+  checkName(name, "stream");
   if (!isValidSubject(filter)) throw new MonitorError(400, `"${filter}" is not a valid filter`);
   const { state } = await ask(viewer, `INFO.${name}`);
   const { messages = 0, first_seq: first = 0, last_seq: last = 0 } = state ?? {};
@@ -126,6 +130,7 @@ export async function streamPage(
 
 /** One page of a bucket's keys with their current values, in the order of their last change. */
 export function bucketPage(viewer: Viewer, selection: Selection): Promise<MessageViews["bucket"]> {
+  checkName(selection.name, "bucket");
   const stream = `KV_${selection.name}`;
   // A mirror has the subjects of its origin, so the bucket's token is a wildcard.
   const filter = `$KV.*.${selection.filter}`;
@@ -140,6 +145,10 @@ export function bucketPage(viewer: Viewer, selection: Selection): Promise<Messag
     return latest.get(subject) === seq
       ? { ...message, subject: subject.split(".").slice(2).join(".") }
       : null;
+  }).catch((error: unknown) => {
+    if (!(error instanceof MonitorError)) throw error;
+    const isMissing = error.message === "stream not found";
+    throw isMissing ? new MonitorError(400, "bucket not found") : error;
   });
 }
 

@@ -98,7 +98,8 @@ export class Viewer {
   async watch(subject: string, isAnnounced: boolean): Promise<MessageViews["watch"]> {
     if (!isValidSubject(subject))
       throw new MonitorError(400, `"${subject}" is not a valid subject`);
-    const rows = this.#subscription?.subject === subject ? this.#received : [];
+    const isNew = this.#subscription?.subject !== subject;
+    const rows = isNew ? [] : this.#received;
     // The engine gets UNSUB and SUB in one chunk, so no message falls between them.
     this.unwatch();
     const client = this.#client;
@@ -109,7 +110,7 @@ export class Viewer {
     await client.flush();
     if (client.lastError !== "")
       throw new MonitorError(403, latin1ToUtf8(client.lastError as Latin1));
-    return { rows, isSampled: rows.length >= PAGE_SIZE };
+    return { rows, isSampled: rows.length >= PAGE_SIZE, isNew };
   }
 
   unwatch(): void {

@@ -76,10 +76,9 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
     throw new MonitorError(400, "devices cannot be sorted by that column");
   const fleet = await checkedFleet(readings);
   const words = (query.get("q") ?? "").split(" ");
-  const [online, offline] = ["online", "offline"].map((state) => words.some((word) => word.toLowerCase() === state)) as [
-    boolean,
-    boolean,
-  ];
+  const [online, offline] = ["online", "offline"].map((state) =>
+    words.some((word) => word.toLowerCase() === state),
+  ) as [boolean, boolean];
   // The page begins with the largest numbers when it sorts in descending order.
   const reverse =
     (query.get("descending") === "true") !==
