@@ -57,9 +57,8 @@ test(
         .waitFor();
       await page.getByText(text).waitFor();
       if (link === "b") {
-        equal(await page.getByText("# a long file").isVisible(), false);
-        await page.getByText("Configuration, serial 7").click();
-        equal(await page.getByText("# a long file").isVisible(), true);
+        await page.getByText("Hidden, because it may hold passwords").waitFor();
+        equal(await page.getByText("# a long file").count(), 0);
       }
       if (link === "shut") {
         const answer = page.getByText("second line");

@@ -93,12 +93,7 @@ const OVERVIEW: readonly Column<RequestOverview>[] = [
 const [MAX_LENGTH, MAX_LINES] = [200, 4];
 const PREVIEW_LENGTH = 40;
 
-/** `title` replaces the preview of a folded text. */
-function content(
-  text: string | null | undefined,
-  fullSize: number | undefined,
-  title?: string,
-): VNode | string {
+function content(text: string | null | undefined, fullSize: number | undefined): VNode | string {
   if (!text) return NONE;
   const isLong = text.length > MAX_LENGTH || text.split("\n").length > MAX_LINES;
   const whole = (
@@ -111,22 +106,17 @@ function content(
   if (!isLong) return whole;
   return (
     <details>
-      <summary>{title ?? <code>{text.slice(0, PREVIEW_LENGTH)}…</code>}</summary>
+      <summary>
+        <code>{text.slice(0, PREVIEW_LENGTH)}…</code>
+      </summary>
       {whole}
     </details>
   );
 }
 
 function payloadOf({ payload, payload_truncated, subject = "" }: RequestPageRow): VNode | string {
-  if (payload === undefined) return "No longer stored";
-  // The page gets only the start of a large change, which is then no valid JSON.
-  const serial =
-    `.${subject}`.endsWith(`.${CONFIG_SUBJECT}`) && /"serial":(\d+)/.exec(payload)?.[1];
-  return content(
-    payload,
-    payload_truncated,
-    serial ? `Configuration, serial ${serial}` : undefined,
-  );
+  if (`.${subject}`.endsWith(`.${CONFIG_SUBJECT}`)) return "Hidden, because it may hold passwords";
+  return payload === undefined ? "No longer stored" : content(payload, payload_truncated);
 }
 
 const OUTCOME: readonly Column<RequestPageRow>[] = [
