@@ -8,6 +8,7 @@ import { ByteWriter, effort, type Latin1, type Millis, type Task } from "../../c
 import { Outbound } from "../base/host.ts";
 import { SLICE_EFFORT } from "../base/worker.ts";
 import { MessageView } from "../store/index.ts";
+import { holdsRetainedMessages } from "../stream/publish/demand-sync.ts";
 import type { Stream } from "../stream/stream.ts";
 import { AckSubjectWriter } from "./ack-subject.ts";
 import { deliversCommands, isInternal } from "./config.ts";
@@ -290,12 +291,14 @@ export class DeliveryLoop {
   #safeThrough(): number {
     const { config, stream } = this.#consumer;
     const isSourced = isInternal(config) || config.ack_policy === "flow_control";
-    return isSourced ? stream.store.syncedSeq : stream.store.committedSeq;
+    if (isSourced) return stream.store.syncedSeq;
+    return holdsRetainedMessages(stream) ? stream.store.writtenSeq : stream.store.committedSeq;
   }
 
   /** Asks the store to make a message safe, and returns `#safeThrough()`. */
   #awaitStore(sequence: number): number {
-    const { store, host } = this.#consumer.stream;
+    const { stream } = this.#consumer;
+    const { store, host } = stream;
     store.flush();
     if (this.#safeThrough() < sequence && !this.#isWaitingForStore) {
       this.#isWaitingForStore = true;
@@ -304,7 +307,8 @@ export class DeliveryLoop {
         if (error === null || this.#safeThrough() >= sequence) this.wake();
         else if (!this.#isClosed) this.wakeAt(host.now() + STORE_RETRY_DELAY);
       };
-      if (store.committedSeq < sequence) store.whenCommitted(done);
+      if (store.writtenSeq < sequence && holdsRetainedMessages(stream)) store.whenWritten(done);
+      else if (store.committedSeq < sequence) store.whenCommitted(done);
       else store.sync(done);
     }
     return this.#safeThrough();

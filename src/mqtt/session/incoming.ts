@@ -105,7 +105,7 @@ export class Incoming {
     else {
       const ack = this.#acks.add(qos === 0 ? 0 : PUBACK, id);
       if (!publisher.publish(link, message, payload, ack)) ack.reason = REASON.notAuthorized;
-      this.#acks.awaitSpools(ack);
+      if (qos > 0) this.#acks.awaitSpools(ack);
       ack.done();
     }
   }
