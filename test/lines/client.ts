@@ -33,6 +33,7 @@ export class Tally {
 export class Client {
   readonly #wire: MemoryWire;
   readonly #tallies: Tally[] = [];
+  readonly #flushes: (() => void)[] = [];
   #input = "";
 
   constructor(server: FrondServer, login: object = {}) {
@@ -68,6 +69,11 @@ export class Client {
     );
   }
 
+  flush(done: () => void): void {
+    this.#flushes.push(done);
+    this.#send("PING\r\n");
+  }
+
   /** Calls the JetStream API. */
   async api(subject: string, body?: object): Promise<{ state: { messages: number } }> {
     const inbox = `_INBOX.test.${this.#tallies.length}`;
@@ -89,6 +95,7 @@ export class Client {
     for (let end = input.indexOf("\r\n"); end >= 0; end = input.indexOf("\r\n", at)) {
       const [verb = "", subject = "", sid = "", ...rest] = input.slice(at, end).split(" ");
       if (verb === "PING") this.#send("PONG\r\n");
+      if (verb === "PONG") this.#flushes.shift()?.();
       if (verb === "MSG" || verb === "HMSG") {
         const bodyEnd = end + 2 + Number(rest.at(-1));
         if (bodyEnd + 2 > input.length) break;

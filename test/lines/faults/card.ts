@@ -29,6 +29,8 @@ export interface Fault {
   readonly error: keyof typeof ERRORS;
 }
 
+type Done = (...result: unknown[]) => void;
+
 export type Files = ReadonlyMap<string, Uint8Array>;
 export const isWithin = (path: string, folder: string): boolean =>
   `${path}/`.startsWith(`${folder}/`);
@@ -39,6 +41,8 @@ export class Card {
   /** The operations that were tried on each path. */
   readonly tried = new Map<string, Set<Operation>>();
   readonly #root: string;
+  /** The top folders that have a disk of their own, and the operations in flight there. */
+  readonly #machines = new Map<string, { disk: Card["disk"]; pending: Set<Done> }>();
 
   /** Paths on the card are relative to the real folder `root`. */
   constructor(root: string) {
@@ -68,6 +72,34 @@ export class Card {
     for (const [path, bytes] of files) this.disk.write(path, 0, bytes, () => {});
   }
 
+  /** Gives a top folder a disk of its own. */
+  addMachine(folder: string): Card["disk"] {
+    const disk = newDisk();
+    this.#machines.set(folder, { disk, pending: new Set() });
+    return disk;
+  }
+
+  /** Cuts the power of a machine's disk. Its operations fail until `stop` has ended its server. */
+  async cutPower(folder: string, stop: () => Promise<void>): Promise<void> {
+    const machine = this.#machines.get(folder);
+    machine?.disk.powerOff();
+    this.fault = { path: folder, operation: "all", error: "an I/O error" };
+    for (const done of machine?.pending ?? []) done(ERRORS["an I/O error"](), 0);
+    await stop();
+    this.fault = null;
+  }
+
+  #apply(operation: Operation, paths: string[], rest: unknown[]): unknown {
+    const { disk = this.disk, pending } = this.#machines.get(paths[0]?.split("/")[0] ?? "") ?? {};
+    const tracked = rest.map((argument) => {
+      if (typeof argument !== "function" || pending === undefined) return argument;
+      const done: Done = (...result) => void (pending.delete(done) && argument(...result));
+      pending.add(done);
+      return done;
+    });
+    return Reflect.apply(Reflect.get(disk, operation), disk, [...paths, ...tracked]);
+  }
+
   #run(operation: Operation, fullPaths: string[], rest: unknown[]): unknown {
     const paths = fullPaths.map((path) => path.slice(this.#root.length + 1));
     for (const path of paths)
@@ -77,8 +109,7 @@ export class Card {
       fault?.operation === "all"
         ? isWithin(path, fault.path)
         : fault?.operation === operation && path === fault.path;
-    if (fault === null || !paths.some(isHit))
-      return Reflect.apply(Reflect.get(this.disk, operation), this.disk, [...paths, ...rest]);
+    if (fault === null || !paths.some(isHit)) return this.#apply(operation, paths, rest);
     const error = ERRORS[fault.error]();
     const done = rest.find((argument) => typeof argument === "function");
     if (done === undefined || !(error instanceof StorageError)) throw error;
