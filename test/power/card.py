@@ -32,9 +32,9 @@ def isolate_mounts():
 
 
 class Card:
-    def __init__(self, env):
+    def __init__(self, env, name="card"):
         self.env = env
-        self.path, self.image = (Path(env.dir, name).resolve() for name in ("card", "card.img"))
+        self.path, self.image = (Path(env.dir, name + suffix).resolve() for suffix in ("", ".img"))
         self.path.mkdir()
         with open(self.image, "wb") as image:
             image.truncate(IMAGE_BYTES)

@@ -67,7 +67,7 @@ def short_trips_lose_only_the_last_interval(env, rng):
 
 def delivered_backlog_is_not_repeated(env, rng):
     device = Device(env, "always")
-    for device.sync in ("always", "2m"):
+    for device.sync in ("auto", "always", "2m"):
         device.boot(online=False)
         device.read(rng.randint(100, 200))
         device.server.stop()

@@ -13,7 +13,8 @@ DEVICE = """server_name: van
 store_dir: "{d}/card/frond"
 listen: 127.0.0.1:{p:c}
 http: 127.0.0.1:{p:m}
-jetstream { domain: device, sync_interval: "%(sync)s" }
+jetstream { domain: device
+%(interval)s }
 mqtt { listen: 127.0.0.1:{p:q} }
 leafnodes { remotes: [{
   url: "nats://127.0.0.1:{p:%(port)s}"
@@ -35,7 +36,9 @@ class Device:
 
     def boot(self, online):
         """Nothing listens on the reserved port `dead`."""
-        self.server = self.env.sut(DEVICE % {"sync": self.sync, "port": "line" if online else "dead"})
+        interval = "" if self.sync == "auto" else f'sync_interval: "{self.sync}"'
+        port = "line" if online else "dead"
+        self.server = self.env.sut(DEVICE % {"sync": self.sync, "interval": interval, "port": port})
         self.sensor = mq(self.env, "sensor")
 
     def cut(self):

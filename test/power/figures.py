@@ -7,10 +7,10 @@ from functools import partial
 
 from device import Device
 
-SETTINGS = ("2m", "5s", "always")
+SETTINGS = ("auto", "2m", "5s", "always")
 DEVICES, CUTS = 3, 8
 SHORTEST_TRIP, LONGEST_TRIP = 10, 130
-# The kernel writes back the files of the start within 35 s. A sample is two of the default intervals.
+# The kernel writes back the files of the start within 35 s. A sample is two of the longest intervals.
 SETTLE, SAMPLE = 40, 240
 YEAR = 365 * 24 * 3600
 

@@ -1,4 +1,4 @@
-"""A hub with the files of `frond fleet create`, on a card, and one real device that keeps its power."""
+"""A hub and a device with the files of `frond fleet create`. One of them is on a card."""
 
 import json
 import os
@@ -11,6 +11,7 @@ from pathlib import Path
 from card import Card
 from device import TIMEOUT
 from lib import Server, eq, true
+from mqttkit import mq
 
 PORTS = ("port", "leaf-port", "monitor-port", "device-port", "device-monitor-port", "device-mqtt-port")
 MIB = 1 << 20
@@ -20,13 +21,14 @@ DECLINE = ('"always"', '"interval"')
 
 
 class Fleet:
-    def __init__(self, env, *edits, folder="card/hub"):
+    def __init__(self, env, *edits, folder="card/hub", device_folder="pump"):
         self.env, self.card, self.folder, self.sent = env, Card(env), folder, 0
+        self.device_folder = device_folder
         self.frond("fleet create acme --hub 127.0.0.1 " + " ".join(f"--{name} {env.port(name)}" for name in PORTS))
         self.install(NO_INTERVAL, *edits)
         self.start_hub()
         self.frond("fleet issue acme pump")
-        self.frond("fleet install acme/devices/pump.tar --dir pump")
+        self.frond(f"fleet install acme/devices/pump.tar --dir {device_folder}")
 
     def run(self, command, codes=(0,)):
         path = os.path.dirname(self.env.ref_cmd) + os.pathsep + os.environ["PATH"]
@@ -65,7 +67,7 @@ class Fleet:
         self.hub = self._start(self.folder, variables)
 
     def start_device(self):
-        self.device = self._start("pump")
+        self.device = self._start(self.device_folder)
         self.program = self.env.client("device-port")
         self.program.s.settimeout(TIMEOUT)
         self.program.send("SUB job 1\r\n")
@@ -266,7 +268,30 @@ def hub_survives_a_start_with_a_wrong_date(env, _rng):
     eq(fleet.next_job(), "old")
 
 
+def generated_device_keeps_readings_after_one_push(env, _rng):
+    """Without the line, the file is that of 1.1.0. The device is not restarted for the change."""
+    fleet = Fleet(env, folder="hub", device_folder="card/pump")
+    conf = Path(env.dir, "acme/device.conf")
+    generated = conf.read_text()
+    fleet.start_device()
+    for text in (generated.replace("# frond: default sync", ""), generated):
+        conf.write_text(text)
+        fleet.frond("fleet push acme pump")
+    fleet.hub.stop()
+    sensor = mq(env, "sensor", "device-mqtt-port")
+    mq(env, "display", "device-mqtt-port", clean=False).sub("level/#", 1).bye()
+    for number in range(20):
+        sensor.pub(f"level/{number}", "4.2", 1)
+    fleet.card.cut(fleet.device.proc)
+    fleet.start_hub()
+    fleet.start_device()
+    fleet.drain()
+    eq(fleet.stored(), 20)
+    eq(len(mq(env, "display", "device-mqtt-port", clean=False).msgs(20)), 20)
+
+
 HUB_CASES = [
+    generated_device_keeps_readings_after_one_push,
     hub_loses_readings_until_a_reload_turns_syncs_on,
     hub_keeps_a_backlog,
     hub_keeps_live_readings_that_share_syncs,

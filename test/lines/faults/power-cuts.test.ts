@@ -107,7 +107,10 @@ const WAYS: Record<string, [string, (site: Site) => Publisher | Promise<Publishe
       return { publish, safe: () => safe };
     },
   ],
-  "a spool's acknowledgement": ["acknowledge: true, batch: true", (site) => acknowledged(site.atLeaf)],
+  "a spool's acknowledgement": [
+    "acknowledge: true, batch: true",
+    (site) => acknowledged(site.atLeaf),
+  ],
   "a stream's acknowledgement": ["", (site) => acknowledged(site.atHub)],
   "a PUBACK": ["", (site) => sensor(site, QOS_1)],
   "a PUBCOMP": ["", (site) => sensor(site, QOS_2)],
