@@ -1,7 +1,7 @@
 /** Byte helpers for stored formats: views, copies, and variable-length integers. */
-import { ByteWriter, latin1, latin1ToUtf8, putBytes } from "../core/index.ts";
+import { ByteWriter, putBytes, utf8Text } from "../core/index.ts";
 
-export { ByteWriter };
+export { ByteWriter, utf8Text as textOf };
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -12,8 +12,6 @@ export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 const NO_VIEW = viewOf(NO_BYTES);
-
-export const textOf = (utf8: Uint8Array): string => latin1ToUtf8(latin1(utf8, 0, utf8.length));
 
 /**
  * HOT PATH. Copies short ranges word by word, without creating a subarray. This pays off when

@@ -1,5 +1,5 @@
 /** Turns arbitrary names into folder names that are safe on every file system. */
-import { latin1, latin1ToUtf8, sha256, utf8Bytes, type Latin1 } from "../core/index.ts";
+import { latin1, latin1Bytes, latin1ToUtf8, sha256, utf8ToLatin1, type Latin1 } from "../core/index.ts";
 
 const MAX_READABLE_LENGTH = 64;
 const HASH_BYTES = 10;
@@ -11,7 +11,8 @@ const hex = (byte: number): string => byte.toString(16).padStart(2, "0");
  * keeps names apart that differ only in case, and rules out reserved names such as `CON`.
  */
 export function folderName(name: string): string {
-  const bytes = utf8Bytes(name);
+  // `utf8Bytes` would give one folder to names that differ only in a lone surrogate.
+  const bytes = latin1Bytes(utf8ToLatin1(name));
   const readable = latin1(bytes, 0, Math.min(bytes.length, MAX_READABLE_LENGTH))
     .replace(/[^\w$-]/g, (char) => `%${hex(char.charCodeAt(0))}`)
     .slice(0, MAX_READABLE_LENGTH);

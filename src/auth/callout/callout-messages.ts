@@ -4,7 +4,7 @@
  */
 import { clientTypeOf } from "../../core/contract/contract.ts";
 import type { AuthRequest, Millis } from "../../core/index.ts";
-import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
+import { latin1, utf8Bytes, utf8Text } from "../../core/bytes/ascii.ts";
 import { rawUser, type LoginAttempt } from "../login-attempt.ts";
 import { authorizationResponseIssues, readAuthorizationResponse } from "../claims/authorization.ts";
 import {
@@ -173,7 +173,7 @@ export function readResponse(
     const where = `error decrypting auth callout response on account "${account}"`;
     return fault(`${where}: nkeys: could not decrypt message`);
   }
-  const text = latin1ToUtf8(latin1(opened, 0, opened.length));
+  const text = utf8Text(opened);
   const decoded = decodeAs(crypto, text, readAuthorizationResponse, server.keys);
   if (!decoded.ok) return decoded;
   const response = decoded.claims;

@@ -2,7 +2,7 @@
  * Encodes and decodes NATS JWTs: three base64url segments, the last a signature by the
  * issuer. Decoding checks format and signature. Callers check trust and expiry.
  */
-import { latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
+import { latin1Bytes, utf8Bytes, utf8Text } from "../../core/bytes/ascii.ts";
 import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
 import { verifiedOnce } from "./signature-cache.ts";
 import type { Crypto } from "../crypto.ts";
@@ -242,10 +242,6 @@ function segment(text: string): Uint8Array {
   const bytes = decodeBase64Url(text);
   if (bytes === null) throw new ClaimsError("illegal base64 data");
   return bytes;
-}
-
-function utf8Text(bytes: Uint8Array): string {
-  return latin1ToUtf8(latin1(bytes, 0, bytes.length));
 }
 
 /** Marks a JWT that this process just signed as verified, which saves a signature check. */

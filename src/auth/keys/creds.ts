@@ -2,7 +2,7 @@
  * Parses `.creds` and operator files, which hold a JWT or seed between dashed lines, and signs
  * nonces with a seed.
  */
-import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
+import { utf8Bytes, utf8Text } from "../../core/bytes/ascii.ts";
 import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
 import { any, readStruct } from "../../core/bytes/json-struct.ts";
 import type { Crypto } from "../crypto.ts";
@@ -76,6 +76,6 @@ export function signNonce(
 /** Checks no signature and no type, because a token need not be a NATS JWT. Null if it is no JWT. */
 export function unverifiedClaims(jwt: string): Readonly<Record<string, unknown>> | null {
   const bytes = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
-  const read = readStruct(latin1ToUtf8(latin1(bytes, 0, bytes.length)), any);
+  const read = readStruct(utf8Text(bytes), any);
   return read.ok && typeof read.value === "object" ? (read.value as Record<string, unknown>) : null;
 }

@@ -3,7 +3,7 @@
  * `$SYS.REQ.ACCOUNT.*.CLAIMS.*`). It maps requests to reply payloads; the server does the
  * messaging.
  */
-import { latin1, latin1ToUtf8 } from "../../core/bytes/ascii.ts";
+import { utf8Text } from "../../core/bytes/ascii.ts";
 import type { AccountClaims } from "../claims/account.ts";
 import { accountIssues } from "../claims/account-check.ts";
 import { mappingFault } from "../claims/account-view.ts";
@@ -291,5 +291,5 @@ function isKeyList(value: unknown): value is readonly string[] {
 }
 
 function textOf(payload: Uint8Array): string {
-  return latin1ToUtf8(latin1(payload, 0, payload.length));
+  return utf8Text(payload);
 }

@@ -3,7 +3,7 @@
  * continues in the exporting account, and other servers send their traces back through a reply
  * subject of that account. Otherwise the message continues untraced.
  */
-import { latin1, type Latin1, latin1Bytes, latin1ToUtf8 } from "../bytes/ascii.ts";
+import { latin1, type Latin1, latin1Bytes, utf8Text } from "../bytes/ascii.ts";
 import { int, listOf, mapOf, readStruct, string, struct } from "../bytes/json-struct.ts";
 import { setLenient } from "../protocol/header-block.ts";
 import type { Message } from "../model/message.ts";
@@ -128,7 +128,7 @@ const TRACE = struct("server.MsgTraceEvent", {
 /** Parses a trace's hop number and hop count. Null if it is unreadable, for example compressed. */
 function readTrace(m: Message): { readonly hop: string; readonly hops: number } | null {
   const start = m.payloadStart + m.headerLength;
-  const read = readStruct(latin1ToUtf8(latin1(m.bytes, start, m.payloadStart + m.size)), TRACE);
+  const read = readStruct(utf8Text(m.bytes, start, m.payloadStart + m.size), TRACE);
   if (!read.ok) return null;
   const { request, hops = 0 } = read.value;
   const [hop, ...others] = request?.header?.[TRACE_HOP] ?? [];

@@ -1,5 +1,5 @@
 /** A signed change of a device's configuration, and the serial in its file. `docs/internals/formats.md` describes both. */
-import { json, latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { json, utf8Text } from "../../core/index.ts";
 
 export { CONFIG_SUBJECT } from "./names.ts";
 
@@ -71,7 +71,7 @@ export function readChange(
   isSigned: (key: string, line: string, signature: string) => boolean,
 ): Change {
   checkChangeSize(payload.length);
-  const text = latin1ToUtf8(latin1(payload, 0, payload.length));
+  const text = utf8Text(payload);
   const [line = "", signature = "", more] = text.trim().split(/\r?\n/, 3);
   if (!line.startsWith("{") || signature === "" || more !== undefined)
     throw new Error('this is not a signed change: make one with "frond fleet sign"');

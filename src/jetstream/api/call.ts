@@ -4,13 +4,13 @@ import {
   effort,
   finish,
   type JsonObject,
-  latin1,
   type Latin1,
   latin1ToUtf8,
   omitEmpty,
   RawJson,
   type Task,
   utf8Bytes,
+  utf8Text,
   writeJson,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
@@ -88,7 +88,7 @@ export class ApiCall {
     this.#route = route;
     this.request = request;
     this.args = args;
-    this.text = latin1ToUtf8(latin1(request.body, 0, request.body.length));
+    this.text = utf8Text(request.body);
   }
 
   /** The text of the wildcard at this position; empty if there is none. */

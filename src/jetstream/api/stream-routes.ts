@@ -1,7 +1,6 @@
 /** The `STREAM.*` requests, except snapshot and restore. */
 import {
   effort,
-  encodeBase64,
   finish,
   gather,
   isTextSubset,
@@ -10,6 +9,7 @@ import {
   latin1Bytes,
   latin1ToUtf8,
   omitEmpty,
+  RawJson,
   sorted,
   type Task,
   textsCollide,
@@ -284,12 +284,15 @@ function* getMessage(call: ApiCall): Work<JsonObject> {
   if (!(yield* loadRequested(stream, request, view))) throw apiError("noMessageFound");
   call.shows(stream, view.seq);
   const header = request.no_hdr ? null : view.header();
+  const payload = view.payload();
+  // Base64 needs no escapes, so the JSON encoder need not read it.
+  const encoded = (bytes: Uint8Array): RawJson => new RawJson(`"${call.js.host.base64(bytes)}"`);
   return {
     message: {
       subject: latin1ToUtf8(view.subject()),
       seq: view.seq,
-      hdrs: header === null ? undefined : encodeBase64(header),
-      data: omitEmpty(encodeBase64(view.payload())),
+      hdrs: header === null ? undefined : encoded(header),
+      data: payload.length === 0 ? undefined : encoded(payload),
       time: formatTimestamp(view),
     },
   };

@@ -1,12 +1,5 @@
 /** Sending and reading messages as text, for code off the hot path. */
-import {
-  copyOf,
-  latin1,
-  latin1Bytes,
-  type Latin1,
-  latin1ToUtf8,
-  utf8Bytes,
-} from "../../core/index.ts";
+import { copyOf, latin1, latin1Bytes, type Latin1, utf8Bytes, utf8Text } from "../../core/index.ts";
 import { type Bus, type Inbound, Outbound } from "./host.ts";
 
 interface SendOptions {
@@ -42,7 +35,7 @@ export function replyOf(message: Inbound): Latin1 {
 
 /** The body decoded as UTF-8. */
 export function bodyTextOf({ bytes, payloadStart, headerLength, size }: Inbound): string {
-  return latin1ToUtf8(latin1(bytes, payloadStart + headerLength, payloadStart + size));
+  return utf8Text(bytes, payloadStart + headerLength, payloadStart + size);
 }
 
 /** A copy that owns its bytes. */

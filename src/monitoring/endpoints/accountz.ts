@@ -1,12 +1,5 @@
 /** `/accountz` lists the accounts or describes one, and `/accstatz` reports their traffic. */
-import {
-  type Account,
-  gather,
-  latin1,
-  latin1ToUtf8,
-  rfc3339,
-  type Task,
-} from "../../core/index.ts";
+import { type Account, gather, rfc3339, type Task, utf8Text } from "../../core/index.ts";
 import { JETSTREAM_API } from "../../core/subject/jetstream-subjects.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
@@ -92,8 +85,8 @@ function pendingResponses({ responses }: Account): (readonly [string, JsonObject
   const shown: (readonly [string, JsonObject])[] = [];
   for (const { subject, importer, bytes } of responses?.pending() ?? []) {
     if (shown.length === MAX_LISTED_RESPONSES) break;
-    const from = latin1ToUtf8(latin1(subject, 0, subject.length));
-    const to = latin1ToUtf8(latin1(bytes, 0, bytes.length));
+    const from = utf8Text(subject);
+    const to = utf8Text(bytes);
     const way = { subject: to, account: importer.name, to: from, local_subject: from };
     shown.push([from, { ...way, type: SERVICE, invalid: false }]);
   }

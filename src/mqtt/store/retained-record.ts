@@ -1,12 +1,5 @@
 /** The stored forms of a retained message. `docs/internals/formats.md` describes them. */
-import {
-  decodeSignature,
-  json,
-  latin1,
-  type Latin1,
-  latin1ToUtf8,
-  utf8ToLatin1,
-} from "../../core/index.ts";
+import { decodeSignature, json, type Latin1, utf8Text, utf8ToLatin1 } from "../../core/index.ts";
 import { headerBlock, headerValue } from "../messages/headers.ts";
 import { topicOfSubject } from "../messages/topic.ts";
 import { RETAIN } from "../packets/codes.ts";
@@ -60,7 +53,7 @@ export function retainedHeader(
 export function readRetained(stored: RetainedRecord): RetainedRecord {
   const { header, payload: bytes } = stored;
   if (bytes[0] !== OPENING_BRACE || headerValue(header, "Nmqtt-RFlags") !== "") return stored;
-  const read = json.readStruct(latin1ToUtf8(latin1(bytes, 0, bytes.length)), JSON_FORM);
+  const read = json.readStruct(utf8Text(bytes), JSON_FORM);
   if (!read.ok) return stored;
   const { origin, subject: named, msg, flags, source } = read.value;
   const payload = decodeSignature(msg);

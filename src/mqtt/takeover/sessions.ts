@@ -2,19 +2,7 @@
  * Continues a session that nats-server has left in this server's store, when its client connects.
  * The old session is deleted last, so an interrupted conversion starts again.
  */
-import {
-  accountHash,
-  gather,
-  isSubset,
-  json,
-  latin1,
-  type Latin1,
-  latin1ToUtf8,
-  type Procedure,
-  utf8Bytes,
-  utf8ToLatin1,
-  waitFor,
-} from "../../core/index.ts";
+import { accountHash, gather, isSubset, json, type Latin1, latin1ToUtf8, type Procedure, utf8Bytes, utf8Text, utf8ToLatin1, waitFor } from "../../core/index.ts";
 import { StoreError } from "../errors.ts";
 import type { ConsumerPosition, LocalMessages } from "../host.ts";
 import { Range } from "../messages/frames.ts";
@@ -63,7 +51,7 @@ export function* adoptSession(
   const stored = yield* store.load(SESSIONS, store.sessionPrefix + accountHash(id));
   const messages = store.context.host.localMessages(store.account.name);
   if (stored === null || messages === null) return;
-  const text = latin1ToUtf8(latin1(stored.payload, 0, stored.payload.length));
+  const text = utf8Text(stored.payload);
   const read = json.readStruct(text, FOREIGN_RECORD);
   if (!read.ok || read.value.id !== id) return;
   const session = new ForeignSession(store, messages, key, read.value);

@@ -13,19 +13,7 @@ import {
   type Fetched,
   type JwtStore,
 } from "../../auth/index.ts";
-import {
-  isTextSubset,
-  latin1,
-  type Latin1,
-  latin1ToUtf8,
-  utf8ToLatin1,
-  utf8Bytes,
-  type Engine,
-  type InternalMessage,
-  type Link,
-  type Millis,
-  type Subscription,
-} from "../../core/index.ts";
+import { isTextSubset, type Latin1, utf8Text, utf8ToLatin1, utf8Bytes, type Engine, type InternalMessage, type Link, type Millis, type Subscription } from "../../core/index.ts";
 import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { now } from "../../leaf/runtime/clock.ts";
 import { queueMicrotask, setImmediate } from "../../transports/timers.ts";
@@ -255,7 +243,7 @@ export class ClaimsResponder {
 }
 
 function textOf(payload: Uint8Array): string {
-  return latin1ToUtf8(latin1(payload, 0, payload.length));
+  return utf8Text(payload);
 }
 
 function hex(bytes: Uint8Array): string {

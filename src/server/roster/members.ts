@@ -2,15 +2,7 @@
  * Asks the other cluster members which devices they have, so that a device that has moved counts as
  * online. It asks only when somebody reads the roster, and only if a device is absent here.
  */
-import {
-  json,
-  type Account,
-  type InternalMessage,
-  latin1,
-  latin1ToUtf8,
-  type Millis,
-  utf8ToLatin1,
-} from "../../core/index.ts";
+import { json, type Account, type InternalMessage, type Millis, utf8Text, utf8ToLatin1 } from "../../core/index.ts";
 import { now } from "../../leaf/runtime/clock.ts";
 import type { SystemBus } from "../system/bus.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
@@ -124,7 +116,7 @@ export class MemberSightings {
   #read({ subject, payload }: InternalMessage): void {
     const id = subject.slice(subject.lastIndexOf(".") + 1);
     const name = this.#members().get(id);
-    const read = readStruct(latin1ToUtf8(latin1(payload, 0, payload.length)), ANSWER);
+    const read = readStruct(utf8Text(payload), ANSWER);
     if (name !== undefined && read.ok && read.value.data !== undefined) {
       const sightings = (read.value.data.leafs ?? []).flatMap((leaf) =>
         leaf.name && leaf.account

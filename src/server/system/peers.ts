@@ -3,14 +3,7 @@
  * an account's connection limits apply across all servers.
  */
 import { int, readStruct, string, struct, type ValueOf } from "../../core/bytes/json-struct.ts";
-import {
-  latin1,
-  latin1ToUtf8,
-  NO_LIMIT,
-  type Account,
-  type InternalMessage,
-  type Millis,
-} from "../../core/index.ts";
+import { NO_LIMIT, type Account, type InternalMessage, type Millis, utf8Text } from "../../core/index.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 import { closeYoungest } from "../accounts/apply-claims.ts";
 import { now } from "../../leaf/runtime/clock.ts";
@@ -184,7 +177,7 @@ const BODY = struct("server.AccountNumConns", {
 type Body = ValueOf<typeof BODY>;
 
 const textOf = ({ payload }: InternalMessage): string =>
-  latin1ToUtf8(latin1(payload, 0, payload.length));
+  utf8Text(payload);
 
 function bodyOf(message: InternalMessage): Body {
   const read = readStruct(textOf(message), BODY);

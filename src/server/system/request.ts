@@ -15,7 +15,7 @@ import {
   uint64,
   type ValueOf,
 } from "../../core/bytes/json-struct.ts";
-import { latin1, latin1ToUtf8, type InternalMessage } from "../../core/index.ts";
+import { type InternalMessage, utf8Text } from "../../core/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
 
 /**
@@ -97,7 +97,7 @@ export function readBody(
   const maxBytes = isOperator ? SYSTEM_ACCOUNT_FACTOR * bytes : bytes;
   if (payload.length > maxBytes)
     return { fault: `more than ${maxBytes} bytes`, limit: "max_request_options" };
-  const text = latin1ToUtf8(latin1(payload, 0, payload.length));
+  const text = utf8Text(payload);
   if (text.trim() === "") return {};
   const read = readStruct(text, REQUEST, bounds.jsonLevels);
   if (read.ok) return read.value;

@@ -1,5 +1,5 @@
 /** The client protocol: a handler for each client operation. Only `accept` is on the hot path. */
-import { goQuote, latin1, type Latin1, latin1ToUtf8, parseSize } from "../../bytes/ascii.ts";
+import { goQuote, latin1, type Latin1, parseSize, utf8Text } from "../../bytes/ascii.ts";
 import type { AcceptedUser, AuthVerdict, Credentials } from "../../contract/contract.ts";
 import { BaseProtocol, exceededLimit } from "../base-protocol.ts";
 import type { LinksHost } from "../host.ts";
@@ -140,11 +140,11 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
         this.#unsub(link, bytes, start, end);
         return false;
       case "CONNECT":
-        this.#connect(link, latin1ToUtf8(latin1(bytes, start, end)));
+        this.#connect(link, utf8Text(bytes, start, end));
         return false;
       case "INFO":
         if (
-          typeof readFields(this.#engine, link, latin1ToUtf8(latin1(bytes, start, end)), INFO) ===
+          typeof readFields(this.#engine, link, utf8Text(bytes, start, end), INFO) ===
           "string"
         ) {
           this.violation(link, "invalid character in INFO");

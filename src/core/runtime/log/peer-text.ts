@@ -2,7 +2,7 @@
  * Formats a peer's CONNECT, INFO and errors for the log. Only fields known to be harmless are
  * shown. Like every log line, the result also passes through `loggable`.
  */
-import { goQuote, latin1, type Latin1, latin1ToUtf8 } from "../../bytes/ascii.ts";
+import { goQuote, latin1, type Latin1, utf8Text } from "../../bytes/ascii.ts";
 import { loggable, redactedUrl, SECRET_MEMBERS } from "../../bytes/redaction.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { Fields } from "../../protocol/connect.ts";
@@ -85,7 +85,7 @@ export function logPeerError(
   start: number,
   end: number,
 ): string {
-  const text = loggable(latin1ToUtf8(latin1(bytes, start, end)));
+  const text = loggable(utf8Text(bytes, start, end));
   if (engine.options.trace) traceOperation(engine, link, "<<-", `-ERR ${text}`);
   engine.log("error", link, `${what} Error ${text}`);
   return text;
