@@ -106,6 +106,8 @@ export interface ClosedFacts {
   readonly refusedUser: string;
 }
 
+const NO_TAGS: readonly string[] = [];
+
 /** Takes a snapshot of a link. Pass `closed` if it has closed. */
 export function snapshotLink(link: Link, closed: ClosedFacts | null = null): ConnectionSnapshot {
   const { user, peer } = link;
@@ -131,7 +133,7 @@ export function snapshotLink(link: Link, closed: ClosedFacts | null = null): Con
     outBytes: link.outBytes,
     stalls: link.stalls,
     subscriptionCount: closed?.subscriptions.length ?? link.subs?.size ?? 0,
-    subscriptions: closed?.subscriptions ?? { [Symbol.iterator]: () => subscriptionsOf(link) },
+    subscriptions: closed?.subscriptions ?? new LiveSubscriptions(link),
     name: peer?.name ?? "",
     lang: peer?.lang ?? "",
     version: peer?.version ?? "",
@@ -141,9 +143,21 @@ export function snapshotLink(link: Link, closed: ClosedFacts | null = null): Con
     jwt: user?.jwt ?? "",
     issuerKey: user?.issuerKey ?? "",
     nameTag: known ? link.account.nameTag : "",
-    tags: user?.tags ?? [],
+    tags: user?.tags ?? NO_TAGS,
     proxyKey: user?.proxyKey ?? "",
   };
+}
+
+class LiveSubscriptions implements Iterable<Subscription> {
+  readonly #link: Link;
+
+  constructor(link: Link) {
+    this.#link = link;
+  }
+
+  [Symbol.iterator](): Iterator<Subscription> {
+    return subscriptionsOf(this.#link);
+  }
 }
 
 export function subscriptionsOf({ subs }: Link): IterableIterator<Subscription> {

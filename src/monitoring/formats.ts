@@ -15,12 +15,11 @@ export function uptime(duration: Millis): string {
   const hours = Math.floor(minutes / 60);
   const days = Math.floor(hours / 24);
   const years = Math.floor(days / 365);
-  const parts = [`${seconds % 60}s`];
-  if (minutes > 0) parts.unshift(`${minutes % 60}m`);
-  if (hours > 0) parts.unshift(`${hours % 24}h`);
-  if (days > 0) parts.unshift(`${days % 365}d`);
-  if (years > 0) parts.unshift(`${years}y`);
-  return parts.join("");
+  let text = `${seconds % 60}s`;
+  if (minutes > 0) text = `${minutes % 60}m${text}`;
+  if (hours > 0) text = `${hours % 24}h${text}`;
+  if (days > 0) text = `${days % 365}d${text}`;
+  return years > 0 ? `${years}y${text}` : text;
 }
 
 /** A round-trip time as a Go duration; below a millisecond in whole microseconds. */

@@ -2,7 +2,7 @@
  * Encodes monitoring JSON as nats-server does: members in the given order, optional zero values
  * omitted, and `<`, `>` and `&` escaped. Large values are encoded in chunks.
  */
-import { goJson } from "../core/index.ts";
+import { goJson, type Task } from "../core/index.ts";
 
 export type Json =
   | string
@@ -10,9 +10,40 @@ export type Json =
   | boolean
   | null
   | readonly Json[]
+  | LazyList
   | { readonly [name: string]: Json | undefined };
 
 export type JsonObject = { readonly [name: string]: Json | undefined };
+
+/** The number of items of a `LazyList` between two pauses. */
+const MADE_AT_ONCE = 4;
+
+/**
+ * A list whose items are made while they are encoded. Thousands of finished items would outlive the
+ * young generation, and collecting them would cost more than making them.
+ */
+export class LazyList {
+  /** Yields the items, and undefined where the reader may pause. */
+  readonly items: () => Iterable<Json | undefined>;
+
+  private constructor(items: () => Iterable<Json | undefined>) {
+    this.items = items;
+  }
+
+  static of<T>(sources: readonly T[], make: (source: T) => Task<Json>): LazyList {
+    return new LazyList(function* () {
+      for (const [at, source] of sources.entries()) {
+        const item = yield* make(source) as Generator<undefined, Json>;
+        yield item;
+        if (at % MADE_AT_ONCE === MADE_AT_ONCE - 1) yield;
+      }
+    });
+  }
+
+  toJSON(): Json[] {
+    return [...this.items()].filter((item) => item !== undefined);
+  }
+}
 
 /**
  * Go's `omitempty`: returns undefined for a zero or empty value, so that the member is left out.
@@ -21,8 +52,8 @@ export function omit<T extends Json>(value: T | undefined): T | undefined {
   if (value === undefined || value === null || value === "" || value === 0 || value === false) {
     return undefined;
   }
-  if (typeof value === "object" && Object.keys(value).length === 0) return undefined;
-  return value;
+  if (typeof value !== "object") return value;
+  return (isList(value) ? value : Object.keys(value)).length === 0 ? undefined : value;
 }
 
 /** Written as the largest `uint64`. */
@@ -51,12 +82,17 @@ function itemsOf(value: Json | undefined, limit: number): number {
   // Count every 128 characters of a string as one item.
   if (typeof value === "string") return value.length >> 7;
   if (typeof value !== "object" || value === null) return 0;
+  if (value instanceof LazyList) return Infinity;
   let count = 0;
   if (isList(value)) {
     count = value.length;
     for (let at = 0; at < value.length && count <= limit; at++)
       count += itemsOf(value[at], limit - count);
-  } else for (const name in value) if (count <= limit) count += itemsOf(value[name], limit - count);
+  } else {
+    for (const member of Object.values(value))
+      if (member !== undefined && typeof member !== "number" && count <= limit)
+        count += itemsOf(member, limit - count);
+  }
   return count;
 }
 
@@ -66,43 +102,57 @@ export function* jsonPieces(value: Json, indent: number, depth = 0): Generator<s
     yield encodeAt(value, indent, depth);
     return;
   }
-  const line = (level: number): string => (indent === 0 ? "" : `\n${" ".repeat(level * indent)}`);
-  const [first, last] = [line(depth + 1), line(depth)];
-  let separator = "";
-  if (isList(value)) {
-    yield "[";
-    for (let at = 0; at < value.length;) {
-      const end = endOfPiece(value, at);
-      if (end > at)
-        yield separator + encodeAt(value.slice(at, end), indent, depth).slice(1, -1 - last.length);
-      else {
-        yield separator + first;
-        yield* jsonPieces(value[at] as Json, indent, depth + 1);
-      }
-      separator = ",";
-      at = Math.max(end, at + 1);
-    }
-    yield `${last}]`;
+  if (isList(value) || value instanceof LazyList) {
+    yield* listPieces(isList(value) ? value : value.items(), indent, depth);
     return;
   }
-  yield "{";
+  let separator = "{";
   for (const [name, member] of Object.entries(value as JsonObject)) {
     if (member === undefined) continue;
-    yield `${separator}${first}${encodeJson(name, 0)}:${indent === 0 ? "" : " "}`;
+    yield `${separator}${lineAt(indent, depth + 1)}${encodeJson(name, 0)}:${indent === 0 ? "" : " "}`;
     yield* jsonPieces(member, indent, depth + 1);
     separator = ",";
   }
-  yield `${last}}`;
+  yield `${lineAt(indent, depth)}}`;
 }
 
-/** The end of the chunk that starts at `from`. Equals `from` if that item alone is too large. */
-function endOfPiece(list: readonly Json[], from: number): number {
-  let at = from;
-  for (let left = ITEMS_AT_ONCE; at < list.length; at++) {
-    left -= 1 + itemsOf(list[at], left);
-    if (left < 0) break;
+/** Encodes short items together, and an item that is too large for one chunk by itself. */
+function* listPieces(
+  items: Iterable<Json | undefined>,
+  indent: number,
+  depth: number,
+): Generator<string> {
+  const last = lineAt(indent, depth);
+  const chunk: Json[] = [];
+  let left = ITEMS_AT_ONCE;
+  let separator = "[";
+  function* flush(): Generator<string> {
+    if (chunk.length === 0) return;
+    yield separator + encodeAt(chunk.splice(0), indent, depth).slice(1, -1 - last.length);
+    [separator, left] = [",", ITEMS_AT_ONCE];
   }
-  return at;
+  for (const item of items) {
+    if (item === undefined) {
+      yield "";
+      continue;
+    }
+    const size = 1 + itemsOf(item, ITEMS_AT_ONCE);
+    if (size > left) yield* flush();
+    if (size <= ITEMS_AT_ONCE) {
+      chunk.push(item);
+      left -= size;
+      continue;
+    }
+    yield separator + lineAt(indent, depth + 1);
+    yield* jsonPieces(item, indent, depth + 1);
+    separator = ",";
+  }
+  yield* flush();
+  yield separator === "[" ? "[]" : `${last}]`;
+}
+
+function lineAt(indent: number, depth: number): string {
+  return indent === 0 ? "" : `\n${" ".repeat(depth * indent)}`;
 }
 
 function isList(value: Json): value is readonly Json[] {

@@ -22,6 +22,7 @@ import {
   type Query,
   type RemoteView,
 } from "../../src/monitoring/index.ts";
+import { LazyList } from "../../src/monitoring/json.ts";
 import { ClosedRing } from "../../src/server/monitor/closed-connections.ts";
 import { engineOptions as defaultEngineOptions } from "../../src/testing/fixtures.ts";
 import { NO_SHAPING } from "../../src/core/model/flow/shaper.ts";
@@ -235,7 +236,8 @@ export function member(reply: Reply | undefined, name: string): Reply {
 
 /** The member, which must be a list of objects. */
 export function list(reply: Reply, name: string): readonly Reply[] {
-  const value = reply[name];
+  const given: unknown = reply[name];
+  const value = given instanceof LazyList ? given.toJSON() : given;
   assert.ok(Array.isArray(value), `${name} is no list in ${JSON.stringify(reply)}`);
   return value.map(asReply);
 }

@@ -1,6 +1,8 @@
 /** Long answers are made piece by piece, and are the same bytes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { atOnce } from "../../src/core/contract/task.ts";
+import { LazyList } from "../../src/monitoring/json.ts";
 import { encodeJson, type Json, jsonPieces } from "../../src/monitoring/index.ts";
 
 const list = (length: number, item: (i: number) => Json): Json =>
@@ -24,6 +26,24 @@ test("the chunks of a long response join to the complete JSON", () => {
       assert.ok(pieces.length > 2);
       assert.equal(pieces.join(""), encodeJson(value, indent));
       assert.ok(pieces.every((piece) => piece.length < 100_000));
+    }
+  }
+});
+
+test("a lazy list has the JSON of its items, and makes each only shortly before it is encoded", () => {
+  for (const length of [0, 1, 1000]) {
+    const rows = Array.from({ length }, (_, cid) => ({ cid, subs: list(cid % 300, String) }));
+    let made = 0;
+    const lazy = LazyList.of(rows, (row) => atOnce(() => (made++, row)));
+    for (const indent of [0, 2]) {
+      let text = "";
+      made = 0;
+      for (const piece of jsonPieces({ rows: lazy }, indent)) {
+        text += piece;
+        if (text.length < 1000) assert.ok(made < 20, `${made} items`);
+      }
+      assert.equal(text, encodeJson({ rows }, indent));
+      assert.equal(text, encodeJson({ rows: lazy }, indent));
     }
   }
 });

@@ -1,25 +1,35 @@
 /** Formats times and durations as NATS does, without using the platform's `Date`. */
 import type { Millis, WallTime } from "../contract/contract.ts";
 
-const DAY = 86_400_000;
+const SECONDS_A_DAY = 86_400;
 
 /** Marks a number of milliseconds since 1970 as a `WallTime`. */
 export function wallTime(milliseconds: number): WallTime {
   return milliseconds as WallTime;
 }
 
+/** The last second that was formatted. Most calls are for the same one. */
+const last = { second: Number.NaN, text: "" };
+
 /** `2026-11-24T17:33:59.118849743Z`: UTC, the fraction without its trailing zeros. */
 export function rfc3339(at: WallTime): string {
-  const days = Math.floor(at / DAY);
-  const rest = at - days * DAY;
-  const seconds = Math.floor(rest / 1000);
+  const second = Math.floor(at / 1000);
+  if (second !== last.second) [last.second, last.text] = [second, wholeSecond(second)];
+  // A double resolves current times to about 200 ns, so only microseconds are printed.
+  let fraction = Math.min(999_999, Math.round((at - second * 1000) * 1000));
+  if (fraction === 0) return `${last.text}Z`;
+  let width = 6;
+  for (; fraction % 10 === 0; width--) fraction /= 10;
+  return `${last.text}.${digits(fraction, width)}Z`;
+}
+
+function wholeSecond(second: number): string {
+  const days = Math.floor(second / SECONDS_A_DAY);
+  const rest = second - days * SECONDS_A_DAY;
   const { year, month, day } = civil(days);
   const date = `${digits(year, 4)}-${digits(month, 2)}-${digits(day, 2)}`;
-  const time = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60];
-  // A double resolves current times to about 200 ns, so only microseconds are printed.
-  const micros = Math.min(999_999, Math.round((rest - seconds * 1000) * 1000));
-  const fraction = micros === 0 ? "" : `.${digits(micros, 6).replace(/0+$/, "")}`;
-  return `${date}T${time.map((part) => digits(part, 2)).join(":")}${fraction}Z`;
+  const time = [Math.floor(rest / 3600), Math.floor(rest / 60) % 60, rest % 60];
+  return `${date}T${time.map((part) => digits(part, 2)).join(":")}`;
 }
 
 function digits(n: number, width: number): string {

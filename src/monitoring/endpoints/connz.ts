@@ -23,7 +23,7 @@ import {
 } from "../connection-snapshot.ts";
 import { type ConnzSort, compareBy, isConnzSort } from "./connz-sort.ts";
 import { roundTrip, dated, uptime } from "../formats.ts";
-import { type Json, type JsonObject, omit } from "../json.ts";
+import { type Json, type JsonObject, LazyList, omit } from "../json.ts";
 import {
   MonitorError,
   type Query,
@@ -112,17 +112,13 @@ export function* connz(state: MonitorState, options: ConnzOptions = {}): Task<Js
       : undefined,
   );
   const inOrder = yield* sorted(found, compareBy(sort, state.now));
-  const connections: JsonObject[] = [];
-  for (const one of inOrder.slice(page.offset, page.offset + page.limit)) {
-    connections.push(yield* connection(one, state, options));
-    yield;
-  }
+  const shown = inOrder.slice(page.offset, page.offset + page.limit);
   return {
     server_id: state.engine.options.serverId,
     ...head,
-    num_connections: connections.length,
+    num_connections: shown.length,
     total: found.length,
-    connections,
+    connections: LazyList.of(shown, (one) => connection(one, state, options)),
   };
 }
 
