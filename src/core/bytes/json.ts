@@ -54,11 +54,12 @@ export function writeJson(value: Json): string {
   if (Array.isArray(value)) return `[${value.map(writeJson).join(",")}]`;
   const entries: Iterable<readonly [string, Json | undefined]> =
     value instanceof Map ? value : Object.entries(value);
-  const members: string[] = [];
+  // Unlike `join`, `+` does not copy a long member at each level.
+  let text = "";
   for (const [name, member] of entries) {
-    if (member !== undefined) members.push(`${goJson(name)}:${writeJson(member)}`);
+    if (member !== undefined) text += `${text === "" ? "" : ","}${goJson(name)}:${writeJson(member)}`;
   }
-  return `{${members.join(",")}}`;
+  return `{${text}}`;
 }
 
 /** For a member that is left out when it is zero, empty or false. */
