@@ -21,6 +21,7 @@ import {
   withAndWithoutCells,
 } from "../bench/lib/pages.mjs";
 import { createProgram } from "../dist/src/cli/frond/program.js";
+import { VERBS } from "../dist/src/cli/frond/verbs.js";
 import { usageText } from "../dist/src/cli/server/usage.js";
 import { PROBLEM_MEANINGS, problemOf } from "../dist/src/fleet/contract/problems.js";
 import { eventCells, memberCells } from "./library-tables.mjs";
@@ -173,7 +174,7 @@ const topics = (isWanted) =>
       .map(({ name, cells }) => [name, recordedTable(cells)]),
   );
 
-const program = createProgram();
+const program = createProgram(VERBS);
 const PAGES = {
   "README.md": { speed: `${runText(headlineCells)}\n\n${tableOf(headlineCells)}` },
   "docs/performance.md": {

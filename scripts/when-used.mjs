@@ -17,6 +17,9 @@ const SELDOM_USED = [
   "@nats-io/transport-node",
 ];
 
+/** The bundler's own lines, and those of the client and of Commander, whose names are unmistakable. */
+const REQUIRE = /^(?:let|\tconst(?= node_| childProcess)) (\w+) = require\("(.+?)"\);$/gm;
+
 /**
  * The plugin matches the bundler's output as text. It fails the build if it delays one of the
  * modules in no chunk, because a change of that output would otherwise turn it off unnoticed.
@@ -28,7 +31,7 @@ export function whenUsed(modules = SELDOM_USED) {
     name: "when-used",
     renderChunk(/** @type {string} */ code) {
       let lazy = code;
-      for (const [line, name, id = ""] of code.matchAll(/^let (\w+) = require\("(.+?)"\);$/gm)) {
+      for (const [line, name, id = ""] of code.matchAll(REQUIRE)) {
         // A default or namespace import reassigns the variable, which needs the module at once.
         if (!modules.includes(id) || code.includes(`\n${name} = `)) continue;
         unmatched.delete(id);

@@ -3,12 +3,13 @@ import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "commander";
 import { createProgram } from "../../src/cli/frond/program.ts";
+import { VERBS } from "../../src/cli/frond/verbs.ts";
 
 const below = (command: Command): Command[] => [command, ...command.commands.flatMap(below)];
 
 test("each flag accepts the default that its help shows", () => {
   let checked = 0;
-  for (const command of below(createProgram())) {
+  for (const command of below(createProgram(VERBS))) {
     for (const option of command.options) {
       if (option.parseArg === undefined || typeof option.defaultValue !== "number") continue;
       const help = command.createHelp().optionDescription(option);
@@ -21,7 +22,7 @@ test("each flag accepts the default that its help shows", () => {
 });
 
 test("each command of a fleet has an example, whose flags it accepts", () => {
-  const fleet = createProgram().commands.find((verb) => verb.name() === "fleet");
+  const fleet = createProgram(VERBS).commands.find((verb) => verb.name() === "fleet");
   ok(fleet !== undefined && fleet.commands.length > 0);
   for (const command of fleet.commands) {
     let help = "";

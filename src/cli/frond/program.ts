@@ -5,12 +5,14 @@ import { loggableLines } from "../../core/index.ts";
 import { drainOutput } from "./text/output.ts";
 import { CliError, errorText } from "./errors.ts";
 import { describeDurationDefaults } from "./flags.ts";
-import { addGlobalFlags } from "./globals.ts";
-import { VERBS } from "./verbs.ts";
+import { addGlobalFlags } from "./global-flags.ts";
 import { FROND_VERSION } from "../../leaf/runtime/version.ts";
 
+/** Adds one command to the program. */
+export type Verb = (program: Command) => void;
+
 /** Builds the program. Each run needs a new one, because Commander keeps its parsed state. */
-export function createProgram(): Command {
+export function createProgram(verbs: readonly Verb[]): Command {
   const program = new Command("frond")
     .description(
       "A command line client for NATS\n\nPublishes, subscribes, sends and answers requests, and runs benchmarks on any NATS server.",
@@ -21,7 +23,7 @@ export function createProgram(): Command {
     .configureOutput({ outputError: (text, write) => write(withoutValues(text)) })
     .showHelpAfterError("(--help lists the arguments and flags)");
   addGlobalFlags(program);
-  for (const add of VERBS) add(program);
+  for (const add of verbs) add(program);
   nameExtraArguments(program);
   describeDurationDefaults(program);
   program.action(() => program.outputHelp());
@@ -40,10 +42,10 @@ function checkVerb(program: Command, args: readonly string[]): void {
 }
 
 /** Runs the command in `args` (without node and the script) and returns the exit code. */
-export async function runFrond(args: readonly string[]): Promise<number> {
+export async function runFrond(args: readonly string[], verbs: readonly Verb[]): Promise<number> {
   let code = 0;
   try {
-    const program = createProgram();
+    const program = createProgram(verbs);
     checkVerb(program, args);
     await program.parseAsync([...args], { from: "user" });
     code = Number(process.exitCode ?? 0);

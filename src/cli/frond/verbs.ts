@@ -1,5 +1,4 @@
 /** The list of `frond` commands, in the order that `frond --help` shows them. */
-import type { Command } from "commander";
 import { addAuth } from "./commands/auth/auth.ts";
 import { addBench } from "./commands/bench/bench.ts";
 import { addCheck } from "./commands/check/check.ts";
@@ -17,8 +16,9 @@ import { addRtt } from "./commands/rtt.ts";
 import { addService } from "./commands/service/service.ts";
 import { addSpool } from "./commands/spool/spool.ts";
 import { addSub } from "./commands/sub/sub.ts";
+import { runFrond, type Verb } from "./program.ts";
 
-export const VERBS: readonly ((program: Command) => void)[] = [
+export const VERBS: readonly Verb[] = [
   addAuth,
   addBench,
   addContext,
@@ -37,3 +37,5 @@ export const VERBS: readonly ((program: Command) => void)[] = [
   addSpool,
   addSub,
 ];
+
+export const run = (args: readonly string[]): Promise<number> => runFrond(args, VERBS);

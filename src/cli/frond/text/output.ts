@@ -6,9 +6,24 @@ import Table from "cli-table3";
 import { goJson, loggableLines, printable } from "../../../core/index.ts";
 import { styleText } from "node:util";
 
+/** The results that wait for one shared write, or null. */
+let held: Uint8Array[] | null = null;
+
 /** Writes a result to standard output, as it is. */
 export function out(data: string | Uint8Array): void {
-  process.stdout.write(data);
+  if (held === null) process.stdout.write(data);
+  else held.push(typeof data === "string" ? Buffer.from(data) : data);
+}
+
+/** Joins the results of the current synchronous work into one write, since each is a system call. */
+export function holdOutput(): void {
+  if (held === null) queueMicrotask(releaseOutput);
+  held ??= [];
+}
+
+function releaseOutput(): void {
+  if (held !== null) process.stdout.write(Buffer.concat(held));
+  held = null;
 }
 
 /** Writes a result and a line end. */
@@ -18,11 +33,13 @@ export function outLine(text = ""): void {
 
 /** Writes a progress message to standard error, with the time and without secrets. */
 export function log(text: string): void {
+  releaseOutput();
   process.stderr.write(`${clock(new Date())} ${loggableLines(text)}\n`);
 }
 
 /** Writes a warning to standard error, with control characters escaped. */
 export function warn(text: string): void {
+  releaseOutput();
   process.stderr.write(`frond: warning: ${printable(text)}\n`);
 }
 
@@ -30,6 +47,7 @@ export function warn(text: string): void {
  * Waits until standard output and error are flushed, so that exiting cuts off nothing in a pipe.
  */
 export async function drainOutput(): Promise<void> {
+  releaseOutput();
   for (const stream of [process.stdout, process.stderr]) {
     await new Promise<void>((resolve) => {
       stream.write("", () => {

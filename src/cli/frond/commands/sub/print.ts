@@ -6,7 +6,7 @@ import { formatDuration } from "../../../../core/index.ts";
 import { errorText } from "../../errors.ts";
 import { headerLines, headerPairs } from "../../text/headers.ts";
 import { printBody, printBodyCompact, translateBody } from "../../text/message-body.ts";
-import { log, out, outLine, quote, toJson } from "../../text/output.ts";
+import { holdOutput, log, out, outLine, quote, toJson } from "../../text/output.ts";
 
 export interface PrintOptions {
   raw?: boolean;
@@ -28,6 +28,8 @@ export function printMessage(
   start: number,
   options: PrintOptions,
 ): void {
+  // A translation can be slow, so each result is shown at once.
+  if (!options.translate) holdOutput();
   if (options.dump !== undefined) {
     dump(message, options, options.dump, `${count}.json`);
     if (reply !== undefined) dump(reply, options, options.dump, `${count}_reply.json`);
