@@ -88,11 +88,7 @@ function itemsOf(value: Json | undefined, limit: number): number {
     count = value.length;
     for (let at = 0; at < value.length && count <= limit; at++)
       count += itemsOf(value[at], limit - count);
-  } else {
-    for (const member of Object.values(value))
-      if (member !== undefined && typeof member !== "number" && count <= limit)
-        count += itemsOf(member, limit - count);
-  }
+  } else for (const name in value) if (count <= limit) count += itemsOf(value[name], limit - count);
   return count;
 }
 

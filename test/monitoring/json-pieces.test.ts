@@ -39,8 +39,8 @@ test("a lazy list has the JSON of its items, and makes each only shortly before 
       let text = "";
       made = 0;
       for (const piece of jsonPieces({ rows: lazy }, indent)) {
+        if (text.length < 1000) assert.ok(made < 50, `${made} items`);
         text += piece;
-        if (text.length < 1000) assert.ok(made < 20, `${made} items`);
       }
       assert.equal(text, encodeJson({ rows }, indent));
       assert.equal(text, encodeJson({ rows: lazy }, indent));

@@ -57,7 +57,8 @@ export function writeJson(value: Json): string {
   // Unlike `join`, `+` does not copy a long member at each level.
   let text = "";
   for (const [name, member] of entries) {
-    if (member !== undefined) text += `${text === "" ? "" : ","}${goJson(name)}:${writeJson(member)}`;
+    if (member !== undefined)
+      text += `${text === "" ? "" : ","}${goJson(name)}:${writeJson(member)}`;
   }
   return `{${text}}`;
 }

@@ -2,7 +2,19 @@
  * Continues a session that nats-server has left in this server's store, when its client connects.
  * The old session is deleted last, so an interrupted conversion starts again.
  */
-import { accountHash, gather, isSubset, json, type Latin1, latin1ToUtf8, type Procedure, utf8Bytes, utf8Text, utf8ToLatin1, waitFor } from "../../core/index.ts";
+import {
+  accountHash,
+  gather,
+  isSubset,
+  json,
+  type Latin1,
+  latin1ToUtf8,
+  type Procedure,
+  utf8Bytes,
+  utf8Text,
+  utf8ToLatin1,
+  waitFor,
+} from "../../core/index.ts";
 import { StoreError } from "../errors.ts";
 import type { ConsumerPosition, LocalMessages } from "../host.ts";
 import { Range } from "../messages/frames.ts";

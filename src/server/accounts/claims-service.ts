@@ -13,7 +13,18 @@ import {
   type Fetched,
   type JwtStore,
 } from "../../auth/index.ts";
-import { isTextSubset, type Latin1, utf8Text, utf8ToLatin1, utf8Bytes, type Engine, type InternalMessage, type Link, type Millis, type Subscription } from "../../core/index.ts";
+import {
+  isTextSubset,
+  type Latin1,
+  utf8Text,
+  utf8ToLatin1,
+  utf8Bytes,
+  type Engine,
+  type InternalMessage,
+  type Link,
+  type Millis,
+  type Subscription,
+} from "../../core/index.ts";
 import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { now } from "../../leaf/runtime/clock.ts";
 import { queueMicrotask, setImmediate } from "../../transports/timers.ts";

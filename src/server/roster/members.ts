@@ -2,7 +2,14 @@
  * Asks the other cluster members which devices they have, so that a device that has moved counts as
  * online. It asks only when somebody reads the roster, and only if a device is absent here.
  */
-import { json, type Account, type InternalMessage, type Millis, utf8Text, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  json,
+  type Account,
+  type InternalMessage,
+  type Millis,
+  utf8Text,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import { now } from "../../leaf/runtime/clock.ts";
 import type { SystemBus } from "../system/bus.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";

@@ -3,7 +3,13 @@
  * an account's connection limits apply across all servers.
  */
 import { int, readStruct, string, struct, type ValueOf } from "../../core/bytes/json-struct.ts";
-import { NO_LIMIT, type Account, type InternalMessage, type Millis, utf8Text } from "../../core/index.ts";
+import {
+  NO_LIMIT,
+  type Account,
+  type InternalMessage,
+  type Millis,
+  utf8Text,
+} from "../../core/index.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 import { closeYoungest } from "../accounts/apply-claims.ts";
 import { now } from "../../leaf/runtime/clock.ts";
@@ -176,8 +182,7 @@ const BODY = struct("server.AccountNumConns", {
 
 type Body = ValueOf<typeof BODY>;
 
-const textOf = ({ payload }: InternalMessage): string =>
-  utf8Text(payload);
+const textOf = ({ payload }: InternalMessage): string => utf8Text(payload);
 
 function bodyOf(message: InternalMessage): Body {
   const read = readStruct(textOf(message), BODY);

@@ -1,7 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { goQuote, latin1, type Latin1, latin1ToUtf8, utf8Bytes, utf8Text, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
-import { decodeBase64Url, decodeSignature, encodeBase64, encodeBase64Url } from "../../../src/core/bytes/base64.ts";
+import {
+  goQuote,
+  latin1,
+  type Latin1,
+  latin1ToUtf8,
+  utf8Bytes,
+  utf8Text,
+  utf8ToLatin1,
+} from "../../../src/core/bytes/ascii.ts";
+import {
+  decodeBase64Url,
+  decodeSignature,
+  encodeBase64,
+  encodeBase64Url,
+} from "../../../src/core/bytes/base64.ts";
 import { slowTest } from "../../support/slow.ts";
 import * as fc from "../../support/properties.ts";
 

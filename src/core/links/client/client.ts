@@ -143,10 +143,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
         this.#connect(link, utf8Text(bytes, start, end));
         return false;
       case "INFO":
-        if (
-          typeof readFields(this.#engine, link, utf8Text(bytes, start, end), INFO) ===
-          "string"
-        ) {
+        if (typeof readFields(this.#engine, link, utf8Text(bytes, start, end), INFO) === "string") {
           this.violation(link, "invalid character in INFO");
         }
         return false;

@@ -2,7 +2,14 @@
  * The gateway protocol after parsing: RMSG and HMSG on inbound connections, and RS+, RS-, A+ and A-
  * on outbound ones. As on a route, `link.account` is the account that the last message named.
  */
-import { goQuote, latin1, type Latin1, latin1Bytes, latin1ToUtf8, utf8Text } from "../../bytes/ascii.ts";
+import {
+  goQuote,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  utf8Text,
+} from "../../bytes/ascii.ts";
 import type { AuthVerdict } from "../../contract/contract.ts";
 import type { Account } from "../../model/account/account.ts";
 import { GatewayState } from "../../model/link/gateway-state.ts";
@@ -96,10 +103,8 @@ export class GatewayProtocol extends TrustedProtocol implements Protocol {
     const engine = this.#engine;
     const { gateway } = link;
     if (gateway === null) return false;
-    if (verb === "CONNECT")
-      this.#handshake.connect(link, gateway, utf8Text(bytes, start, end));
-    else if (verb === "INFO")
-      this.#handshake.info(link, gateway, utf8Text(bytes, start, end));
+    if (verb === "CONNECT") this.#handshake.connect(link, gateway, utf8Text(bytes, start, end));
+    else if (verb === "INFO") this.#handshake.info(link, gateway, utf8Text(bytes, start, end));
     else if (verb === "-ERR") {
       const text = logPeerError(engine, link, "Gateway", bytes, start, end);
       if (this.isFatal(link, text)) {
