@@ -226,11 +226,27 @@ test("a queued write does not create its file again after the folder was removed
 test("reads leave the thread after a slow one, a series of misses, or an idle time", () => {
   const after = (count: number, wait: number, idle = 0): boolean => {
     const latency = new ReadLatency(0);
-    for (let i = 1; i <= count; i++) latency.record(i * wait, wait, 4096);
+    for (let i = 1; i <= count; i++) latency.record(i * wait, wait, 4096, true);
     return latency.mayBlock(count * wait + idle);
   };
   deepEqual([after(10_000, 0.01), after(2, 1), after(1, 20, 1000)], [false, false, false]);
   deepEqual([after(1, 20), after(12, 0.5), after(1, 0.01, 60_000)], [true, true, true]);
+});
+
+test("on a busy machine, only device reads, a series or a very long wait move reads to the pool", () => {
+  const after = (waits: number[], blocksPerRead = 0, wasBlocking = true): boolean => {
+    const usage = { fsRead: 0, involuntaryContextSwitches: 0 };
+    const latency = new ReadLatency(0, () => ({ ...usage }));
+    let now = 0;
+    for (const wait of waits) {
+      usage.fsRead += blocksPerRead;
+      usage.involuntaryContextSwitches++;
+      latency.record((now += wait), wait, 4096, wasBlocking);
+    }
+    return latency.mayBlock(now);
+  };
+  deepEqual([after([20]), after([20, 0.01, 20]), after([20, 20], 0, false)], [false, false, false]);
+  deepEqual([after([20], 8), after([20, 20]), after([300])], [true, true, true]);
 });
 
 test(
