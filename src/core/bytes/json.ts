@@ -13,8 +13,12 @@ export function parseJson(text: string): Parsed {
 /** The log text for input that is not valid JSON. */
 export const INVALID_JSON = "invalid JSON";
 
+/** Any character but the printable ASCII ones that need no escape. */
+const SPECIAL = /[^ !#-%'-;=?-[\]-~]/;
+
 /** JSON as Go's encoder writes it, with `<`, `>`, `&` and the Unicode line separators escaped. */
 export function goJson(value: unknown, indent = 0): string {
+  if (typeof value === "string" && !SPECIAL.test(value)) return `"${value}"`;
   return JSON.stringify(value, null, indent).replace(
     /[<>&\u2028\u2029]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -6,7 +6,6 @@ import {
   isTextSubset,
   type JsonObject,
   type Latin1,
-  latin1Bytes,
   latin1ToUtf8,
   omitEmpty,
   RawJson,
@@ -170,7 +169,7 @@ function* info(call: ApiCall): Work<JsonObject> {
   const all =
     request.subjects_filter === "" ? [] : yield* subjectsOf(store, request.subjects_filter);
   const { items, ...paging } = page(all, request.offset, SUBJECTS_PAGE_SIZE);
-  const subjects = yield* writeItems(items, (subject) => countMember(store, subject), ["{", "}"]);
+  const subjects = yield* writeItems(items, countMember, ["{", "}"]);
   const gaps = request.deleted_details ? yield* store.deleted(MAX_DELETED_DETAILS) : [];
   const deleted = yield* writeItems(gaps, String);
   yield* loadFirstTime(store);
@@ -185,19 +184,23 @@ function* info(call: ApiCall): Work<JsonObject> {
   };
 }
 
-function* subjectsOf(store: MessageStore, filter: string): Task<Latin1[]> {
-  const subjects: Latin1[] = [];
-  yield* store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject) =>
-    subjects.push(subject),
+interface SubjectCount {
+  readonly subject: Latin1;
+  readonly count: number;
+}
+
+function* subjectsOf(store: MessageStore, filter: string): Task<SubjectCount[]> {
+  const subjects: SubjectCount[] = [];
+  yield* store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) =>
+    subjects.push({ subject, count }),
   );
   return yield* sorted(subjects, (a, b) => {
-    effort.steps += 1 + (a.length >> 8);
-    return a < b ? -1 : 1;
+    effort.steps += 1 + (a.subject.length >> 8);
+    return a.subject < b.subject ? -1 : 1;
   });
 }
 
-function countMember(store: MessageStore, subject: Latin1): string {
-  const count = store.subjectCount(store.findSubject(latin1Bytes(subject), 0, subject.length));
+function countMember({ subject, count }: SubjectCount): string {
   return `${writeJson(latin1ToUtf8(subject))}:${count}`;
 }
 
