@@ -70,17 +70,17 @@ export class Reserve {
     return bytes;
   }
 
-  /** Removes the unused space of a file that has no write in flight. True if it has done so. */
-  release(segment: Segment): boolean {
-    if (segment.reservedTo <= segment.written) return false;
+  /** Cuts a file without a write in flight back to its written frames. True if that ends its unused space. */
+  cutBack(segment: Segment): boolean {
+    const { path, written, reservedTo } = segment;
     try {
-      this.#disk.truncate(segment.path, segment.written);
+      if (this.#disk.size(path) > written) this.#disk.truncate(path, written);
     } catch (error) {
       this.#isSoiled = true;
       return onDiskFailure(error, false);
     }
     this.#saving = segment.reservedTo = 0;
-    return true;
+    return reservedTo > written;
   }
 
   /** The file at most doubles, so that many small logs take little space. */
