@@ -26,6 +26,10 @@ class DerivedCipher implements Cipher {
   }
 
   seal(context: string, plain: Uint8Array): Uint8Array {
+    return Buffer.concat(this.sealPieces(context, plain));
+  }
+
+  sealPieces(context: string, plain: Uint8Array): Uint8Array[] {
     if (this.#nonces.length === 0) this.#nonces = randomBytes(NONCES_PER_DRAW * NONCE_BYTES);
     const nonce = this.#nonces.subarray(0, NONCE_BYTES);
     this.#nonces = this.#nonces.subarray(NONCE_BYTES);
@@ -33,7 +37,7 @@ class DerivedCipher implements Cipher {
     const key = this.#key(context, algorithm);
     const cipher = createCipheriv(algorithm, key, nonce, { authTagLength: TAG_BYTES });
     const sealed = [cipher.update(plain), cipher.final(), cipher.getAuthTag()];
-    return Buffer.concat([Uint8Array.of(this.#algorithm), nonce, ...sealed]);
+    return [Uint8Array.of(this.#algorithm), nonce, ...sealed];
   }
 
   open(context: string, sealed: Uint8Array): Uint8Array | null {
