@@ -28,16 +28,23 @@ export async function listStreams(api: JetStreamApi): Promise<StreamList> {
   const streams: StreamInfo[] = [];
   const offline = new Map<string, string>();
   try {
-    for (let isLast = false; !isLast;) {
+    const listed = new Set<string>();
+    for (let [offset, isLast] = [0, false]; !isLast;) {
       const page = await api.call<Omissions & { total: number; streams: StreamInfo[] | null }>(
         "STREAM.LIST",
-        { offset: streams.length },
+        { offset },
       );
-      streams.push(...(page.streams ?? []));
+      // nats-server counts offline streams in offsets and in the total, so its pages can overlap.
+      for (const stream of page.streams ?? [])
+        if (!listed.has(stream.config.name)) {
+          listed.add(stream.config.name);
+          streams.push(stream);
+        }
+      offset += page.streams?.length ?? 0;
       for (const name of page.missing ?? [])
         if (FLEET_STREAMS.includes(name)) offline.set(name, "");
       for (const [name, reason] of Object.entries(page.offline ?? {})) offline.set(name, reason);
-      isLast = streams.length >= page.total || !page.streams?.length;
+      isLast = offset >= page.total || !page.streams?.length;
     }
   } catch (error) {
     if (!hasCode(error, CODES.denied, CODES.noResponders)) return { streams, offline };
