@@ -161,6 +161,10 @@ for (const kind of [frondServer, natsServer])
   test(`a reader below ${kind.name}`, { skip: skipWithout(kind) }, async (t) => {
     const site = await Site.create(t);
     await site.startHub(kind);
+    if (kind === natsServer) {
+      site.refuses("frond fleet issue acme --reader backend", /cannot limit.*--force/);
+      site.run("test ! -e acme/readers; frond fleet issue acme --reader backend --force");
+    }
     site.run(`frond fleet issue acme pump-1\n${blockOf("fleet-recipes", "--reader backend")}`);
     const [office, reader] = [await logIn(t, site, "acme"), await logIn(t, site, "acme-backend")];
     for (let i = 0; i < 4999; i++) office.publish("telemetry.pump-1.level", `${i}`);
@@ -187,3 +191,12 @@ for (const kind of [frondServer, natsServer])
       );
     });
   });
+
+test("a cluster gets a new reader only with --force, and renews its archive without", async (t) => {
+  const site = await Site.create(t, "127.0.0.1 127.0.0.2 127.0.0.3");
+  const issue = "frond fleet issue acme --reader backend";
+  site.refuses(issue, /cannot limit.*--force/);
+  site.run(`${issue} --force; rm acme/readers/backend.tar; ${issue}; ls acme/readers/backend.tar`);
+  site.refuses(`${issue} --reader other`, /cannot limit/);
+  site.refuses(`frond auth user revoke backend acme; ${issue} --replace`, /cannot limit/);
+});

@@ -1,5 +1,5 @@
 /** Reads one subject's history for the check for silence, in as few round trips as the hub can afford. */
-import type { JetStreamApi, StreamInfo } from "../api.ts";
+import { isFrond, type JetStreamApi, type StreamInfo } from "../api.ts";
 import type { Stored } from "../stored.ts";
 import { ReadBudget } from "./budget.ts";
 import { type Decoded, decodeReading } from "./decode.ts";
@@ -29,12 +29,12 @@ export interface SilenceBudgets {
 }
 
 export function silenceBudgets(api: JetStreamApi, calls = Infinity): SilenceBudgets {
-  const { go = "", jetstream = false } = api.nc.info ?? {};
+  const { jetstream = false } = api.nc.info ?? {};
   return {
     samples: new ReadBudget(api, calls, BUDGET_BYTES),
     histories: new ReadBudget(api, calls, BUDGET_BYTES),
     // With another prefix, or without JetStream, the server only forwards the calls.
-    isFrondHub: go !== "" && !go.startsWith("go") && jetstream && api.prefix === "$JS.API",
+    isFrondHub: isFrond(api.nc) && jetstream && api.prefix === "$JS.API",
   };
 }
 

@@ -1,19 +1,34 @@
 /** `frond fleet issue --reader`, and `install` for such an archive, which creates a context. */
 import { resolve } from "node:path";
+import { isFrond } from "../../../../../office/manager/api.ts";
 import type { Archive } from "../../../../../office/setup/archive.ts";
+import { FleetFolder } from "../../../../../office/setup/folder.ts";
+import { isCluster } from "../../../../../office/setup/plan.ts";
 import { contextOf, issueReader, unpackReader } from "../../../../../office/setup/reader.ts";
+import { withLink } from "../../../client/connect.ts";
 import { ContextStore, emptySettings } from "../../../client/context-store.ts";
 import { CliError } from "../../../errors.ts";
-import { outLine } from "../../../text/output.ts";
+import type { Globals } from "../../../globals.ts";
+import { outLine, warn } from "../../../text/output.ts";
+import type { IssueFlags } from "./issue.ts";
+import { accountOf } from "./key-store.ts";
 import { printStep } from "./next-steps.ts";
-import { officeOf } from "./office.ts";
+import { hubTarget, officeOf } from "./office.ts";
 import { printReplaced, replaceKeys } from "./replace-keys.ts";
 
+const CAN_FORGE = "nats-server lets a reader forge readings and commands";
+
 export async function issueReaders(
+  globals: Globals,
   dir: string,
   names: readonly string[],
-  replaces: boolean,
+  { force = false, replace: replaces = false }: IssueFlags,
 ): Promise<void> {
+  const folder = FleetFolder.open(dir);
+  const account = accountOf(folder);
+  // A reader that keeps its key gains nothing, and needs a new archive after the hub has moved.
+  if (!force && (replaces || !names.every((name) => account.hasUser(name))))
+    await checkHubLimitsReaders(globals, folder);
   for (const name of names) {
     const { path, key } = await issueReader(
       officeOf(dir),
@@ -25,13 +40,27 @@ export async function issueReaders(
       printReplaced(dir, key === "replaced" ? [name] : [], key === "kept" ? [name] : []);
     outLine(`Wrote ${path}`);
   }
-  outLine(
-    "Only a Frond hub with frond.confine enforces all limits of a reader (see docs/fleet-setup.md#readers)",
-  );
   printStep(
     "Next, install the archive as the user who reads, without sudo:",
     `frond fleet install ${names[0]}.tar`,
   );
+}
+
+/**
+ * nats-server checks neither reply nor deliver subjects. An account for readers would not help, because
+ * the deliver subject of a consumer that is created through an import lies in the fleet's account.
+ */
+async function checkHubLimitsReaders(globals: Globals, folder: FleetFolder): Promise<void> {
+  const isLimited = isCluster(folder.record)
+    ? false
+    : await withLink(hubTarget(globals, folder), ({ nc }) => Promise.resolve(isFrond(nc))).catch(
+        // `install` runs a single hub with Frond, so a hub that is down is no reason to refuse.
+        () => warn(`cannot check that the hub runs Frond. ${CAN_FORGE}`),
+      );
+  if (isLimited === false)
+    throw new CliError(
+      `this hub cannot limit a login to reading: ${CAN_FORGE}. If you trust the reader, add --force`,
+    );
 }
 
 /** It does not log in, so that a unit can run it while the hub is down. */
