@@ -87,7 +87,7 @@ test("the recipes for a fleet's neighbours work as printed", async (t) => {
   site.edit(
     "acme/device.conf",
     /urls: .*/,
-    `urls: ["tls://localhost:${blocked}", "wss://localhost:${wss}"]\n${blockOf("fleet-setup", "deny_exports")}`,
+    `urls: ["tls://localhost:${blocked}", "wss://localhost:${wss}"]`,
   );
   site.run("frond fleet create acme");
   const hub = await site.startHub();
@@ -97,7 +97,7 @@ test("the recipes for a fleet's neighbours work as printed", async (t) => {
   site.run("mv pump-1 mounted");
   await (await site.start("mounted")).said(/Connected leafnode/);
 
-  await t.test("a device sends over WebSocket, and keeps the listed topics to itself", async () => {
+  await t.test("a device sends over WebSocket, and keeps local commands to itself", async () => {
     const topics = [
       "cmnd/lamp/Password1",
       "zigbee2mqtt/door/set",
