@@ -127,7 +127,7 @@ const ROWS: Readonly<Record<string, [boolean, boolean, boolean, (hub: Hub) => Pr
     ],
     "replace its reading and status": [
       false,
-      true,
+      false,
       true,
       async ({ send, has }) => {
         await send(...["telemetry.b.level", "fleet.status.b"].flatMap(withReply));

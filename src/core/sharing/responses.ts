@@ -11,6 +11,8 @@ import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes
 import type { Millis } from "../contract/contract.ts";
 import { each } from "../contract/task.ts";
 import type { SharingHost } from "./host.ts";
+import { type Identity, unstored } from "../model/link/identity.ts";
+import type { SubjectFilter } from "../model/link/permissions.ts";
 import { requesterOf, type Link, type Receiver, type Subscription } from "../model/link/link.ts";
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
@@ -74,6 +76,8 @@ export class Response implements OpenRequest {
   claim: Claim<Response> | null = null;
   /** Set if this entry waits for the traces of other servers instead of a reply. */
   traces: ExpectedTraces | null = null;
+  /** The requester's rules for publishing, if it belongs to the importing account. */
+  requesterFilter: SubjectFilter | null = null;
 
   constructor(
     owner: Responses,
@@ -336,6 +340,7 @@ export class Responses implements Receiver, PendingResponses {
     }
     inner.queues = null;
     inner.imported = IMPORTED_AS_ANSWER;
+    if (source === null) inner.identity = answererOf(m.identity, response);
     if (crossing !== null) inner.trace = crossing.onward;
     const match = importer.resolve(inner);
     engine.output.announcer.announceNow();
@@ -429,6 +434,14 @@ export class Responses implements Receiver, PendingResponses {
     }
     return bytes;
   }
+}
+
+/** The server's own answer has no permissions, so those of the requester decide whether it is stored. */
+function answererOf(answerer: Identity | null, response: Response): Identity | null {
+  const { requesterFilter, bytes, importer } = response;
+  if (answerer !== null && !("feature" in answerer)) return answerer;
+  const isForeign = requesterFilter?.allows(latin1(bytes, 0, bytes.length)) === false;
+  return isForeign ? unstored(importer, answerer?.feature ?? "") : answerer;
 }
 
 export function responsesOf(engine: SharingHost, account: Account): Responses {

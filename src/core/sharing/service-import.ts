@@ -8,6 +8,7 @@ import { KIND_CLIENT } from "../model/link/kinds.ts";
 import type { Link, Receiver, Subscription } from "../model/link/link.ts";
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_NOT, type Message } from "../model/message.ts";
+import { publishFilterOf } from "../model/link/identity.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import {
@@ -126,6 +127,9 @@ export class ServiceImport implements Receiver {
         this.#grant,
         target.text,
       );
+      const requester = source ?? m.identity;
+      if (requester?.account === this.#importer)
+        response.requesterFilter = publishFilterOf(requester);
       reply = response.subject;
     }
     const { trace } = m;

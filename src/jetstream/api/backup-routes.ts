@@ -19,9 +19,10 @@ export const BACKUP_ROUTES: readonly ApiRoute[] = [
 
 function snapshot(call: ApiCall): JsonObject {
   if (call.isEmpty) throw apiError("badRequest");
-  return startSnapshot(call.account(), call.stream(), call.decode(SNAPSHOT_REQUEST), () =>
-    call.client(),
-  );
+  const [account, stream, request] = [call.account(), call.stream(), call.decode(SNAPSHOT_REQUEST)];
+  if (call.request.mayDeliverTo?.(request.deliver_subject, "") === false)
+    throw apiError("snapshotDeliverSubjectInvalid");
+  return startSnapshot(account, stream, request, () => call.client());
 }
 
 function restore(call: ApiCall): Task<JsonObject> {

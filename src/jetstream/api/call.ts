@@ -44,7 +44,10 @@ export interface ApiRequest {
   readonly size: number;
   /** The requester as JSON (the `client` of advisories). */
   client(): string;
-  /** False if the server confines logins, and the requester may not subscribe to this subject. */
+  /**
+   * False if the requester may not subscribe to this subject, and either the server confines logins, or
+   * a stream would store there what the requester may not publish.
+   */
   mayDeliverTo?(subject: string, queue: string): boolean;
   /** Whether the requester's permissions allow this subject. */
   mayPublish?(subject: Latin1): boolean;

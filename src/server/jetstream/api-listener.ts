@@ -1,6 +1,7 @@
 /** The subscription of one account to `$JS.API.>`, which hands requests to the dispatcher. */
 import {
   clientInfoJson,
+  hasPermission,
   isSystemRequest,
   KIND_CLIENT,
   latin1Bytes,
@@ -96,12 +97,15 @@ function requestOf(bus: AccountBus, message: Inbound, source: Origin | null): Ap
     header: headerOf(message),
     body: new Uint8Array(bytes.subarray(payloadStart + headerLength, payloadStart + size)),
     client: () => requester(bus, source),
-    mayDeliverTo: (subject, queue) =>
-      bus.context.engine.options.confinesLogins !== true ||
+    mayDeliverTo(name, queue) {
       // The subject has another name in an account that imports the API.
-      source?.account !== bus.account ||
-      permissions?.subscribe.allowsSubscription(utf8ToLatin1(subject), utf8ToLatin1(queue)) !==
-        false,
+      if (source?.account !== bus.account) return true;
+      const subject = utf8ToLatin1(name);
+      if (permissions?.subscribe.allowsSubscription(subject, utf8ToLatin1(queue)) !== false)
+        return true;
+      if (bus.context.engine.options.confinesLogins === true) return false;
+      return hasPermission(source, "publish", subject) || !bus.captures(subject);
+    },
     mayPublish: (subject) => permissions?.publish.allows(subject) !== false,
     respond(body, header) {
       if (reply !== "") send(bus, reply, body, { header });

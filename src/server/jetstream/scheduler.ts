@@ -8,6 +8,7 @@ import type {
   WallTime,
 } from "../../core/index.ts";
 import type { Inbound, Timer } from "../../jetstream/index.ts";
+import { ForeignReplies } from "./foreign-replies.ts";
 import { InboundQueue, type Recipient } from "./inbound-queue.ts";
 
 /** The smallest step of a date; it keeps the messages of one batch in strict order. */
@@ -48,6 +49,7 @@ export class HandlerScheduler {
   /** The origin of the message that is being handled. */
   sender: Origin | null = null;
   readonly inbound = new InboundQueue();
+  readonly foreignReplies: ForeignReplies;
   readonly #engine: Engine;
   readonly #port: FeaturePort;
   readonly #clock: () => Millis;
@@ -64,6 +66,7 @@ export class HandlerScheduler {
     this.#engine = engine;
     this.#port = port;
     this.#clock = clock;
+    this.foreignReplies = new ForeignReplies(engine);
   }
 
   /** A batch of input shares the engine's time, which saves a system call per message. */
@@ -95,8 +98,9 @@ export class HandlerScheduler {
    * HOT PATH. A message reached one of JetStream's subscriptions. It is copied if JetStream sent it,
    * or if it is in the middle of an import, which would drop an immediate answer as a loop.
    */
-  receive(recipient: Recipient, m: Inbound, source: Origin | null): void {
+  receive(recipient: Recipient, received: Inbound, source: Origin | null): void {
     if (this.#port.isStopped) return;
+    const m = this.foreignReplies.marked(source, received);
     if (this.#port.isRunning || this.inbound.length > 0 || this.#engine.router.rewriter.depth > 0) {
       this.inbound.add(recipient, m, source);
       const { current } = this.#engine.scheduler;

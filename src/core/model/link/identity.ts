@@ -2,6 +2,7 @@
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Account } from "../account/account.ts";
 import { isOpen, Link } from "./link.ts";
+import type { SubjectFilter } from "./permissions.ts";
 
 /** A user's login, which may outlive its link. An open `Link` has the same members. */
 export interface UserIdentity extends Readonly<
@@ -29,6 +30,8 @@ export interface FeatureIdentity {
   readonly account: Account;
   readonly feature: string;
   readonly publishFilter: null;
+  /** The server answers on a reply subject that the requester may not publish to. No stream stores that. */
+  readonly isUnstored?: true;
 }
 
 export type Identity = UserIdentity | FeatureIdentity;
@@ -48,16 +51,24 @@ export function hasPermission(
   action: "publish" | "subscribe",
   subject: Latin1,
 ): boolean {
+  if (action === "publish") return publishFilterOf(sender)?.allows(subject) !== false;
   if ("feature" in sender) return true;
   if (sender instanceof Link) {
-    const { leaf } = sender;
-    if (leaf !== null)
-      return (
-        (action === "publish" ? leaf.receiveFilter : leaf.sendFilter)?.allows(subject) !== false
-      );
+    if (sender.leaf !== null) return sender.leaf.sendFilter?.allows(subject) !== false;
     // A closed link no longer has its rules for subscriptions.
-    if (!isOpen(sender) && action === "subscribe") return false;
+    if (!isOpen(sender)) return false;
   }
-  const filter = action === "publish" ? sender.publishFilter : sender.permissions?.subscribe;
-  return filter?.allows(subject) !== false;
+  return sender.permissions?.subscribe.allows(subject) !== false;
 }
+
+/** HOT PATH. Null if the sender may publish to any subject. */
+export const publishFilterOf = (sender: Identity): SubjectFilter | null =>
+  sender instanceof Link && sender.leaf !== null ? sender.leaf.receiveFilter : sender.publishFilter;
+
+/** The identity of an answer that no stream stores. */
+export const unstored = (account: Account, feature: string): FeatureIdentity => ({
+  account,
+  feature,
+  publishFilter: null,
+  isUnstored: true,
+});
