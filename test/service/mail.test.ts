@@ -108,3 +108,16 @@ slowTest("a mail that the server refuses changes nothing", async (t) => {
   equal((await rig.edit(await rig.account(), "Developer", "ann@example.com")).status, 503);
   equal((await rig.verify(smtp.clear)).status, 400);
 });
+
+for (const [url, isSent] of [
+  ["smtp://127.0.0.1:PORT", true],
+  ["smtp://127.0.0.1:PORT?requireTLS=true", false],
+  ["smtp://me:secret@127.0.0.1:PORT", false],
+] as const)
+  test(`a relay with an untrusted certificate ${isSent ? "gets" : "gets no"} mail at ${url}`, async (t) => {
+    const smtp = await MailServer.start(t, issue({ subject: "/CN=relay" }));
+    const rig = await rigWith(t, url.replace("PORT", `${smtp.port}`));
+    await rig.edit(await rig.account(), "Developer", "ann@example.com");
+    equal(smtp.encrypted.includes("RCPT TO:<ann@example.com>"), isSent);
+    doesNotMatch(smtp.clear + smtp.encrypted, /AUTH/);
+  });

@@ -16,12 +16,14 @@ const TIMEOUT = 10_000;
 
 export async function deliver(url: string, envelope: Envelope, text: string): Promise<Delivery> {
   const { auth, ...server } = parseConnectionUrl(url);
+  // Whoever could present a false certificate could also remove the offer of STARTTLS.
+  const rejectUnauthorized = Boolean(auth ?? (server.secure || server["requireTLS"]));
   const connection = new SmtpConnection({
     connectionTimeout: TIMEOUT,
     greetingTimeout: TIMEOUT,
     socketTimeout: TIMEOUT,
     ...server,
-    tls: { ...dialOptions(server.host ?? ""), ca: systemRoots(), ...server.tls },
+    tls: { ...dialOptions(server.host ?? ""), ca: systemRoots(), rejectUnauthorized, ...server.tls },
     // After the URL's own parameters, which must not turn this off.
     ...(auth && { requireTLS: true, ignoreTLS: false, opportunisticTLS: false }),
   });
