@@ -35,10 +35,13 @@ export interface MonitorReply {
 interface Endpoint {
   /** The endpoint's key in `http_req_stats`, or null if its requests are not counted. */
   readonly counted: string | null;
+  /** Only Frond has this endpoint, so no tool expects a page of another origin to read it. */
+  readonly isOwn?: true;
   answer(state: MonitorState, query: Query): Task<MonitorReply>;
 }
 
-const JSON_HEADERS = { "Access-Control-Allow-Origin": "*", "Content-Type": "application/json" };
+const OWN_JSON_HEADERS = { "Content-Type": "application/json" };
+const JSON_HEADERS = { "Access-Control-Allow-Origin": "*", ...OWN_JSON_HEADERS };
 const JSON_REPLY = { status: 200, headers: JSON_HEADERS, warning: null };
 /** Error texts can echo the request, so browsers must not render them as HTML. */
 const ERROR_HEADERS = {
@@ -56,9 +59,9 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   "/routez": json("/routez", (state, query) => routez(state, routezOptions(query))),
   "/gatewayz": json("/gatewayz", (state, query) => gatewayz(state, gatewayzOptions(query))),
   "/leafz": json("/leafz", (state, query) => leafz(state, leafzOptions(query))),
-  "/explainz": json("/explainz", (state, query) => explainz(state, explainOptions(query))),
-  "/linkz": json("/linkz", (state, query) => linkz(state, linkzOptions(query))),
-  "/fleetz": json("/fleetz", (state, query) => fleetz(state, fleetzOptions(query))),
+  "/explainz": ownJson("/explainz", (state, query) => explainz(state, explainOptions(query))),
+  "/linkz": ownJson("/linkz", (state, query) => linkz(state, linkzOptions(query))),
+  "/fleetz": ownJson("/fleetz", (state, query) => fleetz(state, fleetzOptions(query))),
   "/metrics": {
     counted: "/metrics",
     *answer(state, query) {
@@ -121,6 +124,8 @@ function refusal(status: number, text: string): MonitorReply {
   return { status, headers: ERROR_HEADERS, body: [text], warning: null };
 }
 
+export const isOwnEndpoint = (path: string): boolean => endpointOf(path)?.isOwn === true;
+
 /** Counts a request for `http_req_stats`. */
 export function countRequest(requests: Map<string, number>, path: string): void {
   const counted = endpointOf(path)?.counted ?? null;
@@ -145,13 +150,21 @@ function json(
   counted: string | null,
   snapshot: (state: MonitorState, query: Query) => Task<JsonObject>,
   indent = 2,
+  headers: MonitorReply["headers"] = JSON_HEADERS,
 ): Endpoint {
   return {
     counted,
     *answer(state, query) {
-      return { ...JSON_REPLY, body: jsonPieces(yield* snapshot(state, query), indent) };
+      return { ...JSON_REPLY, headers, body: jsonPieces(yield* snapshot(state, query), indent) };
     },
   };
+}
+
+function ownJson(
+  counted: string,
+  snapshot: (state: MonitorState, query: Query) => Task<JsonObject>,
+): Endpoint {
+  return { ...json(counted, snapshot, 2, OWN_JSON_HEADERS), isOwn: true };
 }
 
 function index(state: MonitorState): MonitorReply {

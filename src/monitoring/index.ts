@@ -17,6 +17,7 @@ export {
   answer,
   countRequest,
   ENDPOINT_PATHS,
+  isOwnEndpoint,
   normalBasePath,
   ROSTER_PATHS,
   type MonitorReply,

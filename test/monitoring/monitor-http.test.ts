@@ -38,6 +38,7 @@ async function start(t: TestContext, changes: Partial<MonitorOptions> = {}): Pro
     requests: state.requests,
     maxConnections: () => 0,
     limits: () => state.engine.options.bounds,
+    hosts: () => [],
     state: () => state,
     log: (level: LogLevel, text: string) => {
       lines.push(`${level} ${text}`);
@@ -54,9 +55,9 @@ interface Answer {
   readonly body: string;
 }
 
-function ask(port: number, path: string, method = "GET"): Promise<Answer> {
+function ask(port: number, path: string, method = "GET", headers = {}): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    request({ host: "127.0.0.1", port, path, method, agent: false }, (response) => {
+    request({ host: "127.0.0.1", port, path, method, headers, agent: false }, (response) => {
       let body = "";
       response.setEncoding("utf8");
       response.on("data", (chunk: string) => (body += chunk));
@@ -79,6 +80,42 @@ test("the monitor says where it listens and answers JSON with its headers", asyn
   assert.equal(Number(reply.headers["content-length"]), Buffer.byteLength(reply.body));
   assert.ok(reply.body.startsWith('{\n  "server_id": "NSERVER",\n'));
   assert.deepEqual([...monitor.state.requests], [["/varz", 1]]);
+});
+
+const OWN_PATHS = ["/fleetz", "/linkz", "/explainz?subject=a"];
+
+test("a page of another origin cannot read Frond's own endpoints", async (t) => {
+  const { port } = await start(t);
+  for (const path of OWN_PATHS) {
+    const { status, headers } = await ask(port, path, "GET", { Origin: "https://other.example" });
+    assert.deepEqual([path, status, headers["access-control-allow-origin"]], [path, 200, undefined]);
+  }
+});
+
+test("a loopback port serves its own endpoints and the dashboard only under known names", async (t) => {
+  const options: Partial<MonitorOptions> = {
+    hosts: () => ["ops.test"],
+    dashboard: (path, _, response) => path.startsWith("/ui") && Boolean(response.end()),
+  };
+  const own = [...OWN_PATHS, "/%66leetz", "/ui/", "/ui/api/events"];
+  const statuses = async (port: number, paths: string[], headers: object) => {
+    const answers = await Promise.all(paths.map((path) => ask(port, path, "GET", headers)));
+    return [...new Set(answers.map(({ status }) => status))];
+  };
+  const foreign = { Host: "other.example:8222", "X-Forwarded-Host": "localhost" };
+  const { port } = await start(t, options);
+  assert.deepEqual(await statuses(port, own, foreign), [403]);
+  assert.deepEqual(await statuses(port, ["/healthz", "/metrics", "/varz", "/"], foreign), [200]);
+  for (const headers of [
+    { Host: "localhost:1" },
+    { Host: "[::1]:1" },
+    { Host: "ops.test" },
+    { ...foreign, "Sec-Fetch-Site": "same-origin" },
+    { ...foreign, "Sec-Fetch-Site": "none", "Sec-Fetch-Mode": "navigate" },
+  ])
+    assert.deepEqual(await statuses(port, own, headers), [200], JSON.stringify(headers));
+  const open = await start(t, { ...options, host: "0.0.0.0" });
+  assert.deepEqual(await statuses(open.port, own, foreign), [200]);
 });
 
 test("all methods get the same response, and HEAD has no body", async (t) => {

@@ -65,7 +65,7 @@ export const UI = defineSchema<UiOptions>({
       kind: textList("ui hosts"),
       fallback: UI_DEFAULTS.hosts,
       reload: "hot",
-      doc: "Host names under which a page without HTTPS may show other servers.",
+      doc: "Host names under which plain HTTP reaches the dashboard and Frond's own endpoints on a loopback port, and shows other servers.",
     },
   },
 });

@@ -4,13 +4,14 @@
  *
  * It never asks for a client certificate, even if the client listener does.
  */
-import { joinHostPort } from "../../transports/address-format.ts";
+import { isLocal, joinHostPort } from "../../transports/address-format.ts";
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
 import { type Server as TcpServer, type Socket } from "node:net";
 import { type LogLevel, type Millis, stackOf, type Task } from "../../core/index.ts";
 import {
   answer,
   countRequest,
+  isOwnEndpoint,
   normalBasePath,
   ROSTER_PATHS,
   type MonitorReply,
@@ -22,6 +23,8 @@ import {
   serverSocket,
   type ServerTls,
 } from "../../transports/node/index.ts";
+import { isKnownHost } from "../node/dashboard/http.ts";
+import { isDashboardPath } from "../node/dashboard/slot.ts";
 import { listenErrorText } from "../node/os-error.ts";
 import { encoded, Latest, type Slices } from "../sliced-tasks.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
@@ -49,6 +52,8 @@ export interface MonitorOptions {
   /** Beyond this many connections the oldest is closed; 0 means no limit. */
   maxConnections(): number;
   limits(): AdvancedLimits;
+  /** The names of `ui { hosts }`. */
+  hosts(): readonly string[];
   state(): MonitorState;
   /** Calls `done` when the roster knows which devices have moved to other cluster members. */
   whenRosterIsCurrent?(done: () => void): void;
@@ -65,6 +70,7 @@ export interface Monitor extends BoundAddress {
 /** Starts listening, or rejects with a `StartError` that has nats-server's text. */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const { tls } = options;
+  const monitor = { ...options, isLoopback: true };
   const server = new HardenedHttpServer({
     limits: () => options.limits(),
     reached: (limit) => report(options, limit),
@@ -84,7 +90,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
     allowHalfOpen: true,
     handle: oneAtATime((request, response, receivedAt, others) => {
       response.once("prefinish", () => watchReader(options, request.socket));
-      handle(options, request, response, receivedAt, others);
+      handle(monitor, request, response, receivedAt, others);
     }),
   });
   const { http, listener } = server;
@@ -96,6 +102,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   // Node answers some requests by itself, and any input restarts the timeout above.
   http.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
   const bound = await listen(listener, options);
+  monitor.isLoopback = isLocal(bound.host);
   listener.on("error", (error: Error) => options.log("error", `monitoring: ${error.message}`));
   const scheme = tls === null ? "http" : "https";
   options.log("notice", `Starting ${scheme} monitor on ${joinHostPort(options.host, bound.port)}`);
@@ -194,8 +201,21 @@ interface Page {
   readonly madeAt: Millis;
 }
 
+interface Listening extends MonitorOptions {
+  readonly isLoopback: boolean;
+}
+
+const UNKNOWN_HOST = "use localhost or an IP address as the host, or list this name in ui { hosts }\n";
+
+/** A port that only this machine reaches has no other names, unless a foreign page has pointed its own at it. */
+function isRebound(options: Listening, endpoint: string, request: IncomingMessage): boolean {
+  if (!options.isLoopback || !(isOwnEndpoint(endpoint) || isDashboardPath(endpoint))) return false;
+  // Every browser sends the header.
+  return request.headers.host !== undefined && !isKnownHost(request, options.hosts());
+}
+
 function handle(
-  options: MonitorOptions,
+  options: Listening,
   request: IncomingMessage,
   response: ServerResponse,
   receivedAt: Millis,
@@ -211,6 +231,10 @@ function handle(
     return;
   }
   const endpoint = withoutBase(path, normalBasePath(options.basePath));
+  if (isRebound(options, endpoint, request)) {
+    response.writeHead(403, { "Content-Type": "text/plain; charset=utf-8" }).end(UNKNOWN_HOST);
+    return;
+  }
   if (options.dashboard?.(endpoint, request, response) === true) return;
   countRequest(options.requests, endpoint);
   const ask = <A>(text: string | null, work: () => Task<A>, done: (made: A) => void): void => {

@@ -72,8 +72,9 @@ function isSameOrigin({ headers }: IncomingMessage): boolean {
  * (DNS rebinding). Such a page can set `X-Forwarded-Host`, so that header does not count.
  */
 export function isKnownHost({ headers }: IncomingMessage, hosts: readonly string[]): boolean {
-  // Browsers send this header only to HTTPS and loopback URLs, and scripts cannot set it.
-  if (headers["sec-fetch-site"] === "same-origin") return true;
+  // Browsers send these headers only to HTTPS and loopback URLs, and scripts cannot set them.
+  if (headers["sec-fetch-site"] === "same-origin" || headers["sec-fetch-mode"] === "navigate")
+    return true;
   const name = hostName(headers.host ?? "");
   if (isIP(name) !== 0 || name === "localhost") return true;
   return name !== "" && hosts.some((host) => hostName(host) === name);
