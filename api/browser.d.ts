@@ -368,9 +368,8 @@ interface LeafnodesSpoolInput {
     /** Which messages a full spool discards. Default: `old`. */
     readonly discard?: "old" | "new" | undefined;
     /**
-     * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
-     * once a message has waited for 5 s; `always` after each write; or only at this interval.
-     * Default: `auto`.
+     * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
+     * duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */

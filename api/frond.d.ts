@@ -548,7 +548,10 @@ interface UiInput {
      * Let NATS users log in to watch subjects and read spools, streams and buckets. Default: `false`.
      */
     readonly messages?: boolean | undefined;
-    /** Host names under which a page without HTTPS may show other servers. */
+    /**
+     * Host names under which plain HTTP reaches the dashboard and Frond's own endpoints on a loopback
+     * port, and shows other servers.
+     */
     readonly hosts?: string | readonly string[] | undefined;
 }
 interface AuthorizationInput {
@@ -872,8 +875,8 @@ interface JetstreamInput {
     /** `false` turns JetStream off and keeps the domain. Default: `true`. */
     readonly enabled?: boolean | undefined;
     /**
-     * Streams are stored in the folder `jetstream` below this one. Without it, a command uses the
-     * temporary folder and a program's server writes no files.
+     * Streams are stored in the folder `jetstream` below this one. Without it, a command uses its
+     * state directory and a program's server writes no files.
      */
     readonly storeDir?: string | null | undefined;
     /**
@@ -888,8 +891,9 @@ interface JetstreamInput {
     /** The name by which other servers reach this JetStream. */
     readonly domain?: string | undefined;
     /**
-     * How often files are synced to disk; `always` syncs each write. Without it, a stream syncs
-     * before it acknowledges or delivers a message, and else every 2 minutes.
+     * Without it, a stream [syncs](storage.md#durability) before it acknowledges or delivers a
+     * message. With a duration, it syncs only that often, and with `always` after each write. A
+     * reload may add or remove it.
      */
     readonly syncInterval?: number | string | null | undefined;
     /** Refuse API requests with unknown JSON members. Default: `true`. */
@@ -1295,9 +1299,8 @@ interface LeafnodesSpoolsInput {
     /** Which messages a full spool discards. Default: `old`. */
     readonly discard?: "old" | "new" | undefined;
     /**
-     * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
-     * once a message has waited for 5 s; `always` after each write; or only at this interval.
-     * Default: `auto`.
+     * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
+     * duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -1544,9 +1547,8 @@ interface LeafnodesSpoolInput {
     /** Which messages a full spool discards. Default: `old`. */
     readonly discard?: "old" | "new" | undefined;
     /**
-     * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
-     * once a message has waited for 5 s; `always` after each write; or only at this interval.
-     * Default: `auto`.
+     * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
+     * duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */

@@ -297,7 +297,10 @@ export interface UiInput {
    * Let NATS users log in to watch subjects and read spools, streams and buckets. Default: `false`.
    */
   readonly messages?: boolean | undefined;
-  /** Host names under which a page without HTTPS may show other servers. */
+  /**
+   * Host names under which plain HTTP reaches the dashboard and Frond's own endpoints on a loopback
+   * port, and shows other servers.
+   */
   readonly hosts?: string | readonly string[] | undefined;
 }
 
@@ -646,8 +649,9 @@ export interface JetstreamInput {
   /** The name by which other servers reach this JetStream. */
   readonly domain?: string | undefined;
   /**
-   * How often files are synced to disk; `always` syncs each write. Without it, a stream syncs
-   * before it acknowledges or delivers a message, and else every 2 minutes.
+   * Without it, a stream [syncs](storage.md#durability) before it acknowledges or delivers a
+   * message. With a duration, it syncs only that often, and with `always` after each write. A
+   * reload may add or remove it.
    */
   readonly syncInterval?: number | string | null | undefined;
   /** Refuse API requests with unknown JSON members. Default: `true`. */
@@ -1062,9 +1066,8 @@ export interface LeafnodesSpoolsInput {
   /** Which messages a full spool discards. Default: `old`. */
   readonly discard?: "old" | "new" | undefined;
   /**
-   * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
-   * once a message has waited for 5 s; `always` after each write; or only at this interval.
-   * Default: `auto`.
+   * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
+   * duration syncs only that often, and `always` after each write. Default: `auto`.
    */
   readonly sync?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -1322,9 +1325,8 @@ export interface LeafnodesSpoolInput {
   /** Which messages a full spool discards. Default: `old`. */
   readonly discard?: "old" | "new" | undefined;
   /**
-   * When files are synced to disk: `auto` before a flush returns or a message is acknowledged, and
-   * once a message has waited for 5 s; `always` after each write; or only at this interval.
-   * Default: `auto`.
+   * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
+   * duration syncs only that often, and `always` after each write. Default: `auto`.
    */
   readonly sync?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */

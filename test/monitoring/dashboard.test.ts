@@ -351,7 +351,12 @@ test("dashboard: the topology covers servers two links away on the system accoun
     leafnodes: { remotes: [to(hub), to(other, "wrong")] },
   });
   // A loopback port would refuse unknown names altogether.
-  const near = await start(t, { ...system, serverName: "near", host: "0.0.0.0", leafnodes: { remotes: [to(hub)] } });
+  const near = await start(t, {
+    ...system,
+    serverName: "near",
+    host: "0.0.0.0",
+    leafnodes: { remotes: [to(hub)] },
+  });
   await near.ready({ interest: `$SYS.REQ.SERVER.${far.serverId}.LINKZ`, account: "SYS" });
   while (far.remotes.get(2)?.lastError === "") await sleep(5);
   const wanted = [

@@ -88,7 +88,10 @@ test("a page of another origin cannot read Frond's own endpoints", async (t) => 
   const { port } = await start(t);
   for (const path of OWN_PATHS) {
     const { status, headers } = await ask(port, path, "GET", { Origin: "https://other.example" });
-    assert.deepEqual([path, status, headers["access-control-allow-origin"]], [path, 200, undefined]);
+    assert.deepEqual(
+      [path, status, headers["access-control-allow-origin"]],
+      [path, 200, undefined],
+    );
   }
 });
 

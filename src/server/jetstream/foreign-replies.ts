@@ -57,7 +57,8 @@ export class ForeignReplies {
     probe.bytes = bytes;
     probe.subjectStart = replyStart;
     probe.subjectEnd = replyEnd;
-    for (const { link } of account.resolveReply(probe, this.#engine.accounts.hashKey).result.singles)
+    for (const { link } of account.resolveReply(probe, this.#engine.accounts.hashKey).result
+      .singles)
       if (link.kind === KIND_INTERNAL) return true;
     return false;
   }

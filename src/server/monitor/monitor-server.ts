@@ -205,7 +205,8 @@ interface Listening extends MonitorOptions {
   readonly isLoopback: boolean;
 }
 
-const UNKNOWN_HOST = "use localhost or an IP address as the host, or list this name in ui { hosts }\n";
+const UNKNOWN_HOST =
+  "use localhost or an IP address as the host, or list this name in ui { hosts }\n";
 
 /** A port that only this machine reaches has no other names, unless a foreign page has pointed its own at it. */
 function isRebound(options: Listening, endpoint: string, request: IncomingMessage): boolean {

@@ -23,7 +23,12 @@ export async function deliver(url: string, envelope: Envelope, text: string): Pr
     greetingTimeout: TIMEOUT,
     socketTimeout: TIMEOUT,
     ...server,
-    tls: { ...dialOptions(server.host ?? ""), ca: systemRoots(), rejectUnauthorized, ...server.tls },
+    tls: {
+      ...dialOptions(server.host ?? ""),
+      ca: systemRoots(),
+      rejectUnauthorized,
+      ...server.tls,
+    },
     // After the URL's own parameters, which must not turn this off.
     ...(auth && { requireTLS: true, ignoreTLS: false, opportunisticTLS: false }),
   });
