@@ -166,6 +166,8 @@ interface TlsInput {
     readonly caFile?: string | null | undefined;
     /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
     readonly certs?: readonly CertificateInput[] | undefined;
+    /** Another name for `certs`. */
+    readonly certificates?: readonly CertificateInput[] | undefined;
     /**
      * Require a valid client certificate. With `optional`, a client may also send none. Default:
      * `false`.
@@ -204,6 +206,10 @@ interface TlsInput {
      * to a client that has not started it by then.
      */
     readonly handshakeFirst?: boolean | string | undefined;
+    /** Another name for `handshakeFirst`. */
+    readonly first?: boolean | string | undefined;
+    /** Another name for `handshakeFirst`. */
+    readonly immediate?: boolean | string | undefined;
 }
 interface RemoteOptionsInput {
     /**
@@ -224,13 +230,19 @@ interface RemoteOptionsInput {
     readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
     /** The local account that the link binds to. Default: `$G`. */
     readonly account?: string | undefined;
+    /** Another name for `account`. */
+    readonly local?: string | undefined;
     /**
      * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
      * returns the file's text or path.
      */
     readonly credentials?: string | SecretFunction | null | undefined;
+    /** Another name for `credentials`. */
+    readonly creds?: string | SecretFunction | null | undefined;
     /** The seed of a user nkey. Excludes `credentials`. */
     readonly nkey?: string | null | undefined;
+    /** Another name for `nkey`. */
+    readonly seed?: string | null | undefined;
     /** TLS settings for the connection to the remote. */
     readonly tls?: TlsInput | null | undefined;
     /** Act as the hub of this link, although this server opens the connection. Default: `false`. */
@@ -253,16 +265,30 @@ interface RemoteOptionsInput {
     readonly allowExport?: string | readonly string[] | null | undefined;
     /** Try the URLs in the order listed. Default: `false`. */
     readonly noRandomize?: boolean | undefined;
+    /** Another name for `noRandomize`. */
+    readonly dontRandomize?: boolean | undefined;
     /** Offer per-message compression on WebSocket links. Default: `false`. */
     readonly wsCompression?: boolean | undefined;
+    /** Another name for `wsCompression`. */
+    readonly wsCompress?: boolean | undefined;
+    /** Another name for `wsCompression`. */
+    readonly websocketCompress?: boolean | undefined;
+    /** Another name for `wsCompression`. */
+    readonly websocketCompression?: boolean | undefined;
     /** Ask the remote to accept unmasked WebSocket frames. Default: `false`. */
     readonly wsNoMasking?: boolean | undefined;
+    /** Another name for `wsNoMasking`. */
+    readonly websocketNoMasking?: boolean | undefined;
     /** Has no effect: only JetStream clusters use it. */
     readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
+    /** Another name for `jetstreamClusterMigrate`. */
+    readonly jsClusterMigrate?: boolean | MigrateInput | null | undefined;
     /**
      * Do not forward other leaf nodes' subscriptions and messages to this remote. Default: `false`.
      */
     readonly isolateLeafnodeInterest?: boolean | undefined;
+    /** Another name for `isolateLeafnodeInterest`. */
+    readonly isolate?: boolean | undefined;
     /**
      * Ask the remote not to forward other leaf nodes' subscriptions and messages to this server.
      * Default: `false`.
@@ -736,6 +762,14 @@ interface LinkHealth {
     readonly error: LinkError | null;
     /** Null without a spool. */
     readonly spool: SpoolHealth | null;
+    /** The work queues that a server behind the link copies, with the messages that wait in them. */
+    readonly outboxes: readonly {
+        readonly stream: string;
+        readonly msgs: number;
+        readonly bytes: number;
+        /** In milliseconds; 0 if the outbox is empty. */
+        readonly oldestAge: number;
+    }[];
 }
 
 interface DrainOptions {

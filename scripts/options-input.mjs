@@ -74,11 +74,14 @@ function interfaceOf({ name, options }) {
     // Servers in programs are local.
     const value = option.name === "host" ? "127.0.0.1" : option.fallback;
     const fallback = value === "" ? "" : ` Default: \`${value}\`.`;
-    // The singular of a list's name stands for it where there is one value.
-    const names = [option.name, ...option.aliases.filter((alias) => `${alias}s` === option.name)];
-    return names.map(
-      (one) => `${docComment(option.doc + fallback)}\n  readonly ${camelCase(one)}?: ${type};`,
-    );
+    // The singular of a list's name stands for it where there is one value, so it has the whole text.
+    const docOf = (/** @type {string} */ one) =>
+      one === option.name || `${one}s` === option.name
+        ? option.doc + fallback
+        : `Another name for \`${camelCase(option.name)}\`.`;
+    return [option.name, ...option.aliases]
+      .filter((one, i, all) => all.findIndex((other) => camelCase(other) === camelCase(one)) === i)
+      .map((one) => `${docComment(docOf(one))}\n  readonly ${camelCase(one)}?: ${type};`);
   });
   return `export interface ${typeName(name)} {\n${members.join("\n")}\n}\n`;
 }

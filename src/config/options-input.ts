@@ -17,6 +17,8 @@ export interface OptionsInput {
   readonly https?: number | string | undefined;
   /** The interface that accepts client connections. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
+  /** Another name for `host`. */
+  readonly net?: string | undefined;
   /** The port for client connections. -1 picks a free port. Default: `4222`. */
   readonly port?: number | undefined;
   /** The `host[:port]` advertised for client connections. */
@@ -55,10 +57,16 @@ export interface OptionsInput {
   readonly logFormat?: "nats" | "json" | undefined;
   /** Log to this file instead of stderr. */
   readonly logFile?: string | null | undefined;
+  /** Another name for `logFile`. */
+  readonly logfile?: string | null | undefined;
   /** Rotate the log file at this size. 0 disables rotation. Default: `0`. */
   readonly logSizeLimit?: number | undefined;
+  /** Another name for `logSizeLimit`. */
+  readonly logfileSizeLimit?: number | undefined;
   /** Number of log files to keep. 0 keeps all. Default: `0`. */
   readonly logMaxNum?: number | undefined;
+  /** Another name for `logMaxNum`. */
+  readonly logfileMaxNum?: number | undefined;
   /** Log to the system log. Default: `false`. */
   readonly syslog?: boolean | undefined;
   /** Log to the remote syslog server at this URL. */
@@ -67,10 +75,14 @@ export interface OptionsInput {
   readonly maxTracedMsgLen?: number | undefined;
   /** Write the process id to this file. */
   readonly pidFile?: string | null | undefined;
+  /** Another name for `pidFile`. */
+  readonly pidfile?: string | null | undefined;
   /** The directory in which to write a file that lists the ports in use. */
   readonly portsFileDir?: string | null | undefined;
   /** The port for HTTP monitoring. 0 disables it. Default: `0`. */
   readonly httpPort?: number | undefined;
+  /** Another name for `httpPort`. */
+  readonly monitorPort?: number | undefined;
   /** The port for HTTPS monitoring. 0 disables it. Default: `0`. */
   readonly httpsPort?: number | undefined;
   /** A path prefix for the monitoring endpoints. */
@@ -83,12 +95,20 @@ export interface OptionsInput {
   readonly accounts?: readonly string[] | Readonly<Record<string, AccountInput>> | null | undefined;
   /** Subject mappings of the account `$G`. */
   readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
+  /** Another name for `mappings`. */
+  readonly maps?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
   /** The user assumed for clients that send no credentials. */
   readonly noAuthUser?: string | null | undefined;
   /** The account for system events and requests. */
   readonly systemAccount?: string | null | undefined;
+  /** Another name for `systemAccount`. */
+  readonly system?: string | null | undefined;
   /** Disable the system account. Default: `false`. */
   readonly noSystemAccount?: boolean | undefined;
+  /** Another name for `noSystemAccount`. */
+  readonly noSystem?: boolean | undefined;
+  /** Another name for `noSystemAccount`. */
+  readonly noSysAcc?: boolean | undefined;
   /**
    * The algorithms that keys and JWTs may use: `ed25519`, `ed25519-nkey`, `ML-DSA-44`, `ML-DSA-65`
    * or `ML-DSA-87`. By default, all.
@@ -104,13 +124,29 @@ export interface OptionsInput {
    * renew an operator, but not replace it.
    */
   readonly operator?: string | readonly string[] | undefined;
+  /** Another name for `operator`. */
+  readonly operators?: string | readonly string[] | undefined;
+  /** Another name for `operator`. */
+  readonly roots?: string | readonly string[] | undefined;
+  /** Another name for `operator`. */
+  readonly root?: string | readonly string[] | undefined;
+  /** Another name for `operator`. */
+  readonly rootOperators?: string | readonly string[] | undefined;
+  /** Another name for `operator`. */
+  readonly rootOperator?: string | readonly string[] | undefined;
   /** Public keys of the trusted operators. */
   readonly trustedKeys?: string | readonly string[] | undefined;
+  /** Another name for `trustedKeys`. */
+  readonly trusted?: string | readonly string[] | undefined;
   /**
    * The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a
    * restart.
    */
   readonly resolver?: string | ResolverInput | null | undefined;
+  /** Another name for `resolver`. */
+  readonly accountResolver?: string | ResolverInput | null | undefined;
+  /** Another name for `resolver`. */
+  readonly accountsResolver?: string | ResolverInput | null | undefined;
   /** TLS settings for the connection to an HTTPS resolver. */
   readonly resolverTls?: TlsInput | null | undefined;
   /** Account JWTs to load at startup, by account key. */
@@ -132,8 +168,12 @@ export interface OptionsInput {
   readonly proxyProtocol?: boolean | undefined;
   /** The listener for leaf nodes, and the remotes to which this server connects as a leaf node. */
   readonly leafnodes?: LeafNodesInput | undefined;
+  /** Another name for `leafnodes`. */
+  readonly leaf?: LeafNodesInput | undefined;
   /** The WebSocket listener for clients and leaf nodes. */
   readonly websocket?: WebSocketInput | null | undefined;
+  /** Another name for `websocket`. */
+  readonly ws?: WebSocketInput | null | undefined;
   /** Routes to the other servers of a cluster. */
   readonly cluster?: ClusterInput | null | undefined;
   /** Gateways to the other clusters of a super-cluster. */
@@ -148,6 +188,8 @@ export interface OptionsInput {
   readonly ocspCache?: false | Readonly<Record<string, never>> | undefined;
   /** The same as `store_dir` in `jetstream`. */
   readonly storeDir?: string | null | undefined;
+  /** Another name for `storeDir`. */
+  readonly storedir?: string | null | undefined;
   /** By account, the JetStream domain that receives its API requests. */
   readonly defaultJsDomain?: Readonly<Record<string, string>> | undefined;
   /** Not supported yet. 0 is accepted. Default: `0`. */
@@ -156,10 +198,16 @@ export interface OptionsInput {
   readonly profBlockRate?: false | Readonly<Record<string, never>> | undefined;
   /** Maximum number of client connections. 0 refuses all clients. Default: `65536`. */
   readonly maxConnections?: number | undefined;
+  /** Another name for `maxConnections`. */
+  readonly maxConn?: number | undefined;
   /** Maximum number of subscriptions of one client. 0 means no limit. Default: `0`. */
   readonly maxSubscriptions?: number | undefined;
+  /** Another name for `maxSubscriptions`. */
+  readonly maxSubs?: number | undefined;
   /** Maximum number of tokens in a subscription's subject; not checked by default. Default: `0`. */
   readonly maxSubTokens?: number | undefined;
+  /** Another name for `maxSubTokens`. */
+  readonly maxSubscriptionTokens?: number | undefined;
   /** Maximum length of a protocol line. Default: `4096`. */
   readonly maxControlLine?: number | undefined;
   /** Maximum size of a message, including its headers. Default: `1048576`. */
@@ -269,6 +317,8 @@ export interface OptionsInput {
   readonly lameDuckGracePeriod?: number | string | undefined;
   /** Has no effect. Use `max_cache_size` to limit the cache. Default: `false`. */
   readonly disableSublistCache?: boolean | undefined;
+  /** Another name for `disableSublistCache`. */
+  readonly noSublistCache?: boolean | undefined;
   /** Disable message headers. Default: `false`. */
   readonly noHeaderSupport?: boolean | undefined;
   /**
@@ -309,8 +359,12 @@ export interface AuthorizationInput {
   readonly users?: readonly UserInput[] | undefined;
   /** The user name, if there is only a single user. */
   readonly user?: string | undefined;
+  /** Another name for `user`. */
+  readonly username?: string | undefined;
   /** The single user's password, as plain text or a bcrypt hash. */
   readonly password?: string | undefined;
+  /** Another name for `password`. */
+  readonly pass?: string | undefined;
   /** A shared secret that clients send instead of a user name, as plain text or a bcrypt hash. */
   readonly token?: string | undefined;
   /**
@@ -321,8 +375,12 @@ export interface AuthorizationInput {
   readonly defaultPermissions?: PermissionsInput | null | undefined;
   /** Permissions for users that have none of their own. */
   readonly defaultPermission?: PermissionsInput | null | undefined;
+  /** Another name for `defaultPermissions`. */
+  readonly permissions?: PermissionsInput | null | undefined;
   /** Delegate authentication to a NATS service. */
   readonly authCallout?: AuthCalloutInput | null | undefined;
+  /** Another name for `authCallout`. */
+  readonly authHook?: AuthCalloutInput | null | undefined;
   /** Accept only clients that connect through a trusted proxy. Default: `false`. */
   readonly proxyRequired?: boolean | undefined;
 }
@@ -340,12 +398,16 @@ export interface AccountInput {
   readonly imports?: readonly ImportInput[] | undefined;
   /** Subject mappings of the account. */
   readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
+  /** Another name for `mappings`. */
+  readonly maps?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
   /** Limits on the account's connections, subscriptions and message size. */
   readonly limits?: LimitsInput | undefined;
   /** Enable JetStream for the account. A block also sets its limits. */
   readonly jetstream?: boolean | "enabled" | "disabled" | AccountJetstreamInput | null | undefined;
   /** The subject that receives traces of messages with a sampled `traceparent` header. */
   readonly msgTrace?: string | MsgTraceInput | null | undefined;
+  /** Another name for `msgTrace`. */
+  readonly traceDest?: string | MsgTraceInput | null | undefined;
 }
 
 export interface TlsInput {
@@ -357,6 +419,8 @@ export interface TlsInput {
   readonly caFile?: string | null | undefined;
   /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
   readonly certs?: readonly CertificateInput[] | undefined;
+  /** Another name for `certs`. */
+  readonly certificates?: readonly CertificateInput[] | undefined;
   /**
    * Require a valid client certificate. With `optional`, a client may also send none. Default:
    * `false`.
@@ -395,6 +459,10 @@ export interface TlsInput {
    * to a client that has not started it by then.
    */
   readonly handshakeFirst?: boolean | string | undefined;
+  /** Another name for `handshakeFirst`. */
+  readonly first?: boolean | string | undefined;
+  /** Another name for `handshakeFirst`. */
+  readonly immediate?: boolean | string | undefined;
 }
 
 export interface ProxiesInput {
@@ -407,6 +475,8 @@ export interface LeafNodesInput {
   readonly listen?: number | string | undefined;
   /** The interface that accepts leaf node connections. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
+  /** Another name for `host`. */
+  readonly net?: string | undefined;
   /**
    * The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it.
    * Default: `0`.
@@ -423,6 +493,10 @@ export interface LeafNodesInput {
   readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
   /** The initial delay between attempts to connect to a remote. Default: `1s`. */
   readonly reconnect?: number | string | undefined;
+  /** Another name for `reconnect`. */
+  readonly reconnectDelay?: number | string | undefined;
+  /** Another name for `reconnect`. */
+  readonly reconnectInterval?: number | string | undefined;
   /**
    * Timeout for connecting to a remote. If it is not set, a slow line gets up to 10 s. Default:
    * `1s`.
@@ -432,10 +506,14 @@ export interface LeafNodesInput {
   readonly tls?: TlsInput | null | undefined;
   /** The `host[:port]` advertised to leaf nodes. */
   readonly advertise?: string | null | undefined;
+  /** Another name for `advertise`. */
+  readonly leafnodeAdvertise?: string | null | undefined;
   /** Do not advertise this server's leaf node address to other servers. Default: `false`. */
   readonly noAdvertise?: boolean | undefined;
   /** Reject leaf nodes older than this version. */
   readonly minVersion?: string | null | undefined;
+  /** Another name for `minVersion`. */
+  readonly minimumVersion?: string | null | undefined;
   /**
    * Compression of incoming leaf links. A reload applies it only to new links. Default: `s2_auto`.
    */
@@ -445,6 +523,8 @@ export interface LeafNodesInput {
    * `false`.
    */
   readonly isolateLeafnodeInterest?: boolean | undefined;
+  /** Another name for `isolateLeafnodeInterest`. */
+  readonly isolate?: boolean | undefined;
   /** Interval between pings on leaf links. Defaults to the top-level value. */
   readonly pingInterval?: number | string | null | undefined;
   /** Unanswered pings after which a leaf link is closed. Defaults to the top-level value. */
@@ -497,6 +577,8 @@ export interface WebSocketInput {
   readonly listen?: number | string | undefined;
   /** The interface that accepts WebSocket connections. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
+  /** Another name for `host`. */
+  readonly net?: string | undefined;
   /** The port for WebSocket connections. -1 picks a free port, and 0 disables it. Default: `0`. */
   readonly port?: number | undefined;
   /** The `host[:port]` advertised to WebSocket clients. */
@@ -511,6 +593,14 @@ export interface WebSocketInput {
   readonly allowedOrigins?: string | readonly string[] | undefined;
   /** If set, reject requests whose `Origin` header is not in this list. */
   readonly allowedOrigin?: string | readonly string[] | undefined;
+  /** Another name for `allowedOrigins`. */
+  readonly allowOrigins?: string | readonly string[] | undefined;
+  /** Another name for `allowedOrigins`. */
+  readonly allowOrigin?: string | readonly string[] | undefined;
+  /** Another name for `allowedOrigins`. */
+  readonly origins?: string | readonly string[] | undefined;
+  /** Another name for `allowedOrigins`. */
+  readonly origin?: string | readonly string[] | undefined;
   /**
    * Timeout for the HTTP upgrade request. 0 means 10 s. If it is set, the TLS handshake gets at
    * least as long. Default: `0s`.
@@ -518,8 +608,12 @@ export interface WebSocketInput {
   readonly handshakeTimeout?: number | string | undefined;
   /** Allow per-message compression. Default: `false`. */
   readonly compression?: boolean | undefined;
+  /** Another name for `compression`. */
+  readonly compress?: boolean | undefined;
   /** Credentials for WebSocket clients, replacing the top-level ones. */
   readonly authorization?: WebSocketAuthorizationInput | null | undefined;
+  /** Another name for `authorization`. */
+  readonly authentication?: WebSocketAuthorizationInput | null | undefined;
   /** The cookie that holds the user JWT. */
   readonly jwtCookie?: string | null | undefined;
   /** The cookie that holds the user name. */
@@ -543,6 +637,8 @@ export interface ClusterInput {
   readonly name?: string | null | undefined;
   /** The interface that accepts routes. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
+  /** Another name for `host`. */
+  readonly net?: string | undefined;
   /**
    * The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default:
    * `0`.
@@ -565,6 +661,8 @@ export interface ClusterInput {
   readonly routes?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
   /** The `host[:port]` advertised to other cluster members. */
   readonly advertise?: string | null | undefined;
+  /** Another name for `advertise`. */
+  readonly clusterAdvertise?: string | null | undefined;
   /** Do not advertise the cluster's client URLs to clients. Default: `false`. */
   readonly noAdvertise?: boolean | undefined;
   /** Number of retries when connecting to a discovered server. Default: `0`. */
@@ -602,6 +700,8 @@ export interface GatewayInput {
   readonly name?: string | null | undefined;
   /** The interface that accepts gateways. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
+  /** Another name for `host`. */
+  readonly net?: string | undefined;
   /** The port for gateways, usually 7222. -1 picks a free port. Default: `0`. */
   readonly port?: number | undefined;
   /**
@@ -621,6 +721,8 @@ export interface GatewayInput {
   readonly gateways?: readonly RemoteGatewayInput[] | undefined;
   /** Refuse clusters that are not in `gateways`. Default: `false`. */
   readonly rejectUnknownCluster?: boolean | undefined;
+  /** Another name for `rejectUnknownCluster`. */
+  readonly rejectUnknown?: boolean | undefined;
   /** Timeout for a write to a gateway. */
   readonly writeDeadline?: number | string | null | undefined;
   /**
@@ -632,20 +734,32 @@ export interface GatewayInput {
 export interface JetstreamInput {
   /** `false` turns JetStream off and keeps the domain. Default: `true`. */
   readonly enabled?: boolean | undefined;
+  /** Another name for `enabled`. */
+  readonly enable?: boolean | undefined;
   /**
    * Streams are stored in the folder `jetstream` below this one. Without it, a command uses its
    * state directory and a program's server writes no files.
    */
   readonly storeDir?: string | null | undefined;
+  /** Another name for `storeDir`. */
+  readonly store?: string | null | undefined;
+  /** Another name for `storeDir`. */
+  readonly storedir?: string | null | undefined;
   /**
    * Total size of memory streams; by default 75 % of the machine's or container's memory. A reload
    * may raise it.
    */
   readonly maxMemoryStore?: number | string | null | undefined;
+  /** Another name for `maxMemoryStore`. */
+  readonly maxMemStore?: number | string | null | undefined;
+  /** Another name for `maxMemoryStore`. */
+  readonly maxMem?: number | string | null | undefined;
   /**
    * Total size of file streams; 75 % of the available disk space by default. A reload may raise it.
    */
   readonly maxFileStore?: number | string | null | undefined;
+  /** Another name for `maxFileStore`. */
+  readonly maxFile?: number | string | null | undefined;
   /** The name by which other servers reach this JetStream. */
   readonly domain?: string | undefined;
   /**
@@ -654,12 +768,22 @@ export interface JetstreamInput {
    * reload may add or remove it.
    */
   readonly syncInterval?: number | string | null | undefined;
+  /** Another name for `syncInterval`. */
+  readonly sync?: number | string | null | undefined;
   /** Refuse API requests with unknown JSON members. Default: `true`. */
   readonly strict?: boolean | undefined;
   /** Encrypts stored data with this secret. */
   readonly key?: string | undefined;
+  /** Another name for `key`. */
+  readonly ek?: string | undefined;
+  /** Another name for `key`. */
+  readonly encryptionKey?: string | undefined;
   /** The previous `key`, while it is being replaced. */
   readonly prevKey?: string | undefined;
+  /** Another name for `prevKey`. */
+  readonly prevEk?: string | undefined;
+  /** Another name for `prevKey`. */
+  readonly prevEncryptionKey?: string | undefined;
   /** The cipher used with `key`. Default: `chacha`. */
   readonly cipher?: "chacha" | "aes" | undefined;
   /** Limits for all streams and consumers. */
@@ -699,6 +823,8 @@ export interface MqttInput {
   readonly listen?: number | string | undefined;
   /** The interface that accepts MQTT connections. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
+  /** Another name for `host`. */
+  readonly net?: string | undefined;
   /** The port for MQTT. -1 picks a free port, and 0 disables MQTT. Default: `0`. */
   readonly port?: number | undefined;
   /** TLS settings for MQTT connections. */
@@ -710,6 +836,8 @@ export interface MqttInput {
   readonly listeners?: readonly MqttListenersInput[] | undefined;
   /** Credentials for MQTT clients, replacing the top-level ones. */
   readonly authorization?: MqttAuthorizationInput | null | undefined;
+  /** Another name for `authorization`. */
+  readonly authentication?: MqttAuthorizationInput | null | undefined;
   /** The user assumed for MQTT clients that send no credentials. */
   readonly noAuthUser?: string | null | undefined;
   /**
@@ -717,15 +845,23 @@ export interface MqttInput {
    * group repeats it to another member. Default: `0s`.
    */
   readonly ackWait?: number | string | undefined;
+  /** Another name for `ackWait`. */
+  readonly ackwait?: number | string | undefined;
   /**
    * Maximum unacknowledged deliveries per client. 0 means 1024, and 20 at QoS 2 of MQTT 3. Default:
    * `0`.
    */
   readonly maxAckPending?: number | undefined;
+  /** Another name for `maxAckPending`. */
+  readonly maxPending?: number | undefined;
+  /** Another name for `maxAckPending`. */
+  readonly maxInflight?: number | undefined;
   /** The JetStream domain that holds the MQTT state. */
   readonly jsDomain?: string | undefined;
   /** Timeout for requests to that JetStream. 0 means 5 s. Default: `0s`. */
   readonly jsApiTimeout?: number | string | undefined;
+  /** Another name for `jsApiTimeout`. */
+  readonly apiTimeout?: number | string | undefined;
   /** Replicas of new MQTT streams. 0 means 1. Default: `0`. */
   readonly streamReplicas?: number | undefined;
   /** Ignored, with a warning. Default: `0`. */
@@ -734,6 +870,8 @@ export interface MqttInput {
   readonly consumerMemoryStorage?: boolean | undefined;
   /** Drop the queued messages of a client that is away this long. 0 means never. Default: `0s`. */
   readonly consumerInactiveThreshold?: number | string | undefined;
+  /** Another name for `consumerInactiveThreshold`. */
+  readonly consumerAutoCleanup?: number | string | undefined;
   /** Close a client that publishes at QoS 2. Default: `false`. */
   readonly rejectQos2Publish?: boolean | undefined;
   /** Grant QoS 1 to subscriptions that ask for QoS 2. Default: `false`. */
@@ -821,10 +959,16 @@ export interface AuthCalloutInput {
   readonly issuer?: string | undefined;
   /** The account in which the service runs. Default: `$G`. */
   readonly account?: string | undefined;
+  /** Another name for `account`. */
+  readonly acc?: string | undefined;
   /** Users that bypass the callout, such as the service's own user and administrators. Required. */
   readonly authUsers?: string | readonly string[] | undefined;
+  /** Another name for `authUsers`. */
+  readonly users?: string | readonly string[] | undefined;
   /** The service's public curve key. If set, requests are encrypted. */
   readonly xkey?: string | null | undefined;
+  /** Another name for `xkey`. */
+  readonly key?: string | null | undefined;
   /** If set, only users of these accounts and unknown users go through the callout. */
   readonly allowedAccounts?: string | readonly string[] | undefined;
 }
@@ -832,16 +976,26 @@ export interface AuthCalloutInput {
 export interface UserInput {
   /** The user name. With `verify_and_map`, a certificate's e-mail address, DNS name or subject. */
   readonly user?: string | undefined;
+  /** Another name for `user`. */
+  readonly username?: string | undefined;
   /** The password, as plain text or a bcrypt hash. */
   readonly password?: string | undefined;
+  /** Another name for `password`. */
+  readonly pass?: string | undefined;
   /** The user's public nkey, instead of a name and password. */
   readonly nkey?: string | undefined;
   /** The subjects that the user may publish and subscribe to. */
   readonly permissions?: PermissionsInput | null | undefined;
   /** The subjects that the user may publish and subscribe to. */
   readonly permission?: PermissionsInput | null | undefined;
+  /** Another name for `permissions`. */
+  readonly authorization?: PermissionsInput | null | undefined;
   /** The connection types that the user may use. An empty list allows all. */
   readonly allowedConnectionTypes?: readonly ("STANDARD" | "WEBSOCKET" | "LEAFNODE" | "LEAFNODE_WS" | "MQTT" | "MQTT_WS" | "IN_PROCESS")[] | undefined;
+  /** Another name for `allowedConnectionTypes`. */
+  readonly connectionTypes?: readonly ("STANDARD" | "WEBSOCKET" | "LEAFNODE" | "LEAFNODE_WS" | "MQTT" | "MQTT_WS" | "IN_PROCESS")[] | undefined;
+  /** Another name for `allowedConnectionTypes`. */
+  readonly clients?: readonly ("STANDARD" | "WEBSOCKET" | "LEAFNODE" | "LEAFNODE_WS" | "MQTT" | "MQTT_WS" | "IN_PROCESS")[] | undefined;
   /** Require the user to connect through a trusted proxy. Default: `false`. */
   readonly proxyRequired?: boolean | undefined;
 }
@@ -849,31 +1003,65 @@ export interface UserInput {
 export interface LimitsInput {
   /** Maximum client connections of the account. -1 means no limit. Default: `-1`. */
   readonly maxConnections?: number | undefined;
+  /** Another name for `maxConnections`. */
+  readonly maxConn?: number | undefined;
   /** Maximum subscriptions of the account. -1 means no limit. Default: `-1`. */
   readonly maxSubscriptions?: number | undefined;
+  /** Another name for `maxSubscriptions`. */
+  readonly maxSubs?: number | undefined;
   /** Maximum message size. -1 means no limit. Default: `-1`. */
   readonly maxPayload?: number | undefined;
+  /** Another name for `maxPayload`. */
+  readonly maxPay?: number | undefined;
   /** Maximum leaf links of the account. -1 means no limit. Default: `-1`. */
   readonly maxLeafnodes?: number | undefined;
+  /** Another name for `maxLeafnodes`. */
+  readonly maxLeafs?: number | undefined;
 }
 
 export interface AccountJetstreamInput {
   /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
   readonly maxMemory?: number | undefined;
+  /** Another name for `maxMemory`. */
+  readonly maxMem?: number | undefined;
+  /** Another name for `maxMemory`. */
+  readonly mem?: number | undefined;
+  /** Another name for `maxMemory`. */
+  readonly memory?: number | undefined;
   /** Total size of file streams; -1 is unlimited. Default: `-1`. */
   readonly maxStore?: number | undefined;
+  /** Another name for `maxStore`. */
+  readonly maxFile?: number | undefined;
+  /** Another name for `maxStore`. */
+  readonly maxDisk?: number | undefined;
+  /** Another name for `maxStore`. */
+  readonly store?: number | undefined;
+  /** Another name for `maxStore`. */
+  readonly disk?: number | undefined;
   /** Streams; -1 is unlimited. Default: `-1`. */
   readonly maxStreams?: number | undefined;
+  /** Another name for `maxStreams`. */
+  readonly streams?: number | undefined;
   /** Consumers per stream; -1 is unlimited. Default: `-1`. */
   readonly maxConsumers?: number | undefined;
+  /** Another name for `maxConsumers`. */
+  readonly consumers?: number | undefined;
   /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
   readonly maxAckPending?: number | undefined;
   /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
   readonly memoryMaxStreamBytes?: number | undefined;
+  /** Another name for `memoryMaxStreamBytes`. */
+  readonly memMaxStreamBytes?: number | undefined;
   /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
   readonly storeMaxStreamBytes?: number | undefined;
+  /** Another name for `storeMaxStreamBytes`. */
+  readonly diskMaxStreamBytes?: number | undefined;
   /** Every stream must set `max_bytes`. Default: `false`. */
   readonly maxBytesRequired?: boolean | undefined;
+  /** Another name for `maxBytesRequired`. */
+  readonly maxStreamBytes?: boolean | undefined;
+  /** Another name for `maxBytesRequired`. */
+  readonly maxBytes?: boolean | undefined;
   /** Has no effect: only JetStream clusters use it. */
   readonly clusterTraffic?: string | undefined;
 }
@@ -881,8 +1069,12 @@ export interface AccountJetstreamInput {
 export interface LeafnodesAuthorizationInput {
   /** The user name, if there is only a single user. */
   readonly user?: string | undefined;
+  /** Another name for `user`. */
+  readonly username?: string | undefined;
   /** The single user's password, as plain text or a bcrypt hash. */
   readonly password?: string | undefined;
+  /** Another name for `password`. */
+  readonly pass?: string | undefined;
   /** The public nkey, if there is only a single user. */
   readonly nkey?: string | null | undefined;
   /**
@@ -918,13 +1110,19 @@ export interface RemoteOptionsInput {
   readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
   /** The local account that the link binds to. Default: `$G`. */
   readonly account?: string | undefined;
+  /** Another name for `account`. */
+  readonly local?: string | undefined;
   /**
    * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
    * returns the file's text or path.
    */
   readonly credentials?: string | SecretFunction | null | undefined;
+  /** Another name for `credentials`. */
+  readonly creds?: string | SecretFunction | null | undefined;
   /** The seed of a user nkey. Excludes `credentials`. */
   readonly nkey?: string | null | undefined;
+  /** Another name for `nkey`. */
+  readonly seed?: string | null | undefined;
   /** TLS settings for the connection to the remote. */
   readonly tls?: TlsInput | null | undefined;
   /** Act as the hub of this link, although this server opens the connection. Default: `false`. */
@@ -947,16 +1145,30 @@ export interface RemoteOptionsInput {
   readonly allowExport?: string | readonly string[] | null | undefined;
   /** Try the URLs in the order listed. Default: `false`. */
   readonly noRandomize?: boolean | undefined;
+  /** Another name for `noRandomize`. */
+  readonly dontRandomize?: boolean | undefined;
   /** Offer per-message compression on WebSocket links. Default: `false`. */
   readonly wsCompression?: boolean | undefined;
+  /** Another name for `wsCompression`. */
+  readonly wsCompress?: boolean | undefined;
+  /** Another name for `wsCompression`. */
+  readonly websocketCompress?: boolean | undefined;
+  /** Another name for `wsCompression`. */
+  readonly websocketCompression?: boolean | undefined;
   /** Ask the remote to accept unmasked WebSocket frames. Default: `false`. */
   readonly wsNoMasking?: boolean | undefined;
+  /** Another name for `wsNoMasking`. */
+  readonly websocketNoMasking?: boolean | undefined;
   /** Has no effect: only JetStream clusters use it. */
   readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
+  /** Another name for `jetstreamClusterMigrate`. */
+  readonly jsClusterMigrate?: boolean | MigrateInput | null | undefined;
   /**
    * Do not forward other leaf nodes' subscriptions and messages to this remote. Default: `false`.
    */
   readonly isolateLeafnodeInterest?: boolean | undefined;
+  /** Another name for `isolateLeafnodeInterest`. */
+  readonly isolate?: boolean | undefined;
   /**
    * Ask the remote not to forward other leaf nodes' subscriptions and messages to this server.
    * Default: `false`.
@@ -1121,8 +1333,12 @@ export interface LeafnodesSpoolsInput {
 export interface WebSocketAuthorizationInput {
   /** The user name, if there is only a single user. */
   readonly user?: string | undefined;
+  /** Another name for `user`. */
+  readonly username?: string | undefined;
   /** The single user's password, as plain text or a bcrypt hash. */
   readonly password?: string | undefined;
+  /** Another name for `password`. */
+  readonly pass?: string | undefined;
   /** A shared secret that clients send instead of a user name. */
   readonly token?: string | undefined;
   /** Time for a WebSocket client to authenticate. */
@@ -1138,6 +1354,8 @@ export interface ClusterTlsInput {
   readonly caFile?: string | null | undefined;
   /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
   readonly certs?: readonly CertificateInput[] | undefined;
+  /** Another name for `certs`. */
+  readonly certificates?: readonly CertificateInput[] | undefined;
   /**
    * Require a valid client certificate. With `optional`, a client may also send none. Default:
    * `false`.
@@ -1176,6 +1394,10 @@ export interface ClusterTlsInput {
    * to a client that has not started it by then.
    */
   readonly handshakeFirst?: boolean | string | undefined;
+  /** Another name for `handshakeFirst`. */
+  readonly first?: boolean | string | undefined;
+  /** Another name for `handshakeFirst`. */
+  readonly immediate?: boolean | string | undefined;
 }
 
 export interface RemoteGatewayInput {
@@ -1218,8 +1440,15 @@ export interface JetstreamStreamsInput {
   readonly maxBytes?: number | string | undefined;
   /** The origin to copy. Cannot change. */
   readonly mirror?: JetstreamMirrorInput | null | undefined;
-  /** The subjects to store. Required, except for a mirror. */
+  /** The subjects to store. Required without `sources` or `mirror`. */
   readonly subjects?: string | readonly string[] | undefined;
+  /** The streams to copy into this one. */
+  readonly sources?: readonly JetstreamStreamsSourcesInput[] | undefined;
+  /**
+   * How long a `Nats-Msg-Id` is remembered. 0 leaves it as it is, or at the API's default. Default:
+   * `0s`.
+   */
+  readonly duplicateWindow?: number | string | undefined;
   /** A `workqueue` removes each acknowledged message. Cannot change. Default: `limits`. */
   readonly retention?: "limits" | "workqueue" | undefined;
   /** Which messages a full stream discards. Default: `old`. */
@@ -1274,8 +1503,12 @@ export interface MqttListenersInput {
 export interface MqttAuthorizationInput {
   /** The user name, if there is only a single user. */
   readonly user?: string | undefined;
+  /** Another name for `user`. */
+  readonly username?: string | undefined;
   /** The single user's password, as plain text or a bcrypt hash. */
   readonly password?: string | undefined;
+  /** Another name for `password`. */
+  readonly pass?: string | undefined;
   /** A shared secret that clients send instead of a user name. */
   readonly token?: string | undefined;
   /** Time for an MQTT client to authenticate. */
@@ -1285,8 +1518,12 @@ export interface MqttAuthorizationInput {
 export interface LeafnodesUserInput {
   /** The user name. */
   readonly user?: string | undefined;
+  /** Another name for `user`. */
+  readonly username?: string | undefined;
   /** The password, as plain text or a bcrypt hash. */
   readonly password?: string | undefined;
+  /** Another name for `password`. */
+  readonly pass?: string | undefined;
   /** The account that the link binds to. Default: `$G`. */
   readonly account?: string | undefined;
   /** Require the user to connect through a trusted proxy. Default: `false`. */
@@ -1418,6 +1655,13 @@ export interface JetstreamLimitsBatchInput {
 
 export interface JetstreamMirrorInput {
   /** The stream or bucket to copy. Required. */
+  readonly name?: string | undefined;
+  /** The JetStream domain that has it. Required. */
+  readonly domain?: string | undefined;
+}
+
+export interface JetstreamStreamsSourcesInput {
+  /** The stream to copy. Required. */
   readonly name?: string | undefined;
   /** The JetStream domain that has it. Required. */
   readonly domain?: string | undefined;

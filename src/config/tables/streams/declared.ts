@@ -53,12 +53,14 @@ const isAmount = (value: number): boolean => Number.isSafeInteger(value) && valu
 const size = quantity("size or text", "0 for no limit, or a size such as 100MB", bytesOf, isAmount);
 const count = quantity("number", "0 for no limit, or a positive whole number", bytesOf, isAmount);
 const history = quantity("number", "1 to 64", bytesOf, (value) => value >= 1 && value <= 64);
-const age = quantity(
-  "duration",
-  "0 for no limit, or a duration with a unit, such as 7d, from 100ms to 292 years",
-  timeOf,
-  (value) => value === 0 || (value >= MIN_AGE && value < MAX_AGE),
-);
+const duration = (zero: string): Kind<Millis> =>
+  quantity(
+    "duration",
+    `0 for ${zero}, or a duration with a unit, such as 7d, from 100ms to 292 years`,
+    timeOf,
+    (value) => value === 0 || (value >= MIN_AGE && value < MAX_AGE),
+  );
+const [age, idWindow] = [duration("no limit"), duration("the default")];
 
 const choice = <T extends string>(...words: readonly T[]): Kind<T> => ({
   label: words.map((word) => `\`${word}\``).join(" or "),
@@ -68,23 +70,33 @@ const choice = <T extends string>(...words: readonly T[]): Kind<T> => ({
 });
 const discard = choice("old", "new");
 
-const MIRROR = defineSchema<DeclaredMirror>({
-  name: "jetstream.mirror",
-  computed: {},
-  rows: {
-    name: row(text, "", "The stream or bucket to copy. Required."),
-    domain: row(text, "", "The JetStream domain that has it. Required."),
-  },
-  finish({ name, domain }, node, reading) {
-    if (!NAME.test(name))
-      reading.error(node, `a mirror's name must have ${NAME_RULE}, got ${quote(name)}`);
-    if (!/^[^\s.*>]+$/.test(domain))
-      reading.error(
-        node,
-        `a mirror needs a domain without spaces, . * and >, got ${quote(domain)}`,
-      );
-  },
+const listOf = <B>(label: string, schema: Schema<B>): Kind<readonly B[]> => ({
+  label,
+  schema,
+  yieldsToVariable: true,
+  read: (node, reading, key) =>
+    node.value.kind === "array"
+      ? node.value.items.flatMap((item) => readBlock(schema, item, reading) ?? [])
+      : reading.error(node, `${key} must be a list, such as ${key}: [{ name: … }]`),
 });
+
+const originSchema = (name: string, kind: string, what: string) =>
+  defineSchema<DeclaredMirror>({
+    name,
+    computed: {},
+    rows: {
+      name: row(text, "", `The ${what} to copy. Required.`),
+      domain: row(text, "", "The JetStream domain that has it. Required."),
+    },
+    finish(origin, node, reading) {
+      if (!NAME.test(origin.name))
+        reading.error(node, `a ${kind}'s name must have ${NAME_RULE}, got ${quote(origin.name)}`);
+      if (!/^[^\s.*>]+$/.test(origin.domain))
+        reading.error(node, `a ${kind} needs a domain without spaces, . * and >, got ${quote(origin.domain)}`);
+    },
+  });
+const MIRROR = originSchema("jetstream.mirror", "mirror", "stream or bucket");
+const SOURCE = originSchema("jetstream.streams.sources", "source", "stream");
 
 const repeated = <T>(kind: Kind<T>) =>
   row<T | undefined>(kind, undefined, "Must equal the entry's own value.");
@@ -140,9 +152,18 @@ function checkEntry(
   }
 }
 
-function subjectsFault({ subjects, mirror }: DeclaredStream): string | null {
-  if (mirror === null && subjects.length === 0) return "needs subjects or a mirror";
+function settingsFault(stream: DeclaredStream): string | null {
+  const { subjects, sources, mirror, maxAge, duplicateWindow } = stream;
+  if (mirror === null && subjects.length + sources.length === 0) return "needs subjects, sources or a mirror";
   if (mirror !== null && subjects.length > 0) return "cannot have both subjects and a mirror";
+  if (mirror !== null && sources.length > 0) return "cannot have both sources and a mirror";
+  if (maxAge > 0 && duplicateWindow > maxAge) return "has a duplicate_window above its max_age";
+  const origins = sources.map(({ name, domain }) => `${name} in the domain ${domain}`);
+  const twice = origins.find((origin, i) => origins.indexOf(origin) < i);
+  return twice === undefined ? subjectsFault(stream) : `has the source ${twice} twice`;
+}
+
+function subjectsFault({ subjects }: DeclaredStream): string | null {
   for (const [i, subject] of subjects.entries()) {
     const [reserved] =
       RESERVED.find(
@@ -162,7 +183,9 @@ const STREAM = defineSchema<DeclaredStream>({
   computed: {},
   rows: {
     ...COMMON,
-    subjects: row(subjectList, [], "The subjects to store. Required, except for a mirror."),
+    subjects: row(subjectList, [], "The subjects to store. Required without `sources` or `mirror`."),
+    sources: row(listOf("list of sources", SOURCE), [], "The streams to copy into this one."),
+    duplicate_window: row(idWindow, 0, "How long a `Nats-Msg-Id` is remembered. 0 leaves it as it is, or at the API's default."),
     retention: row(
       choice("limits", "workqueue"),
       "limits",
@@ -178,7 +201,7 @@ const STREAM = defineSchema<DeclaredStream>({
     checkEntry(stream, node, reading);
     const fault = /^(?:KV|OBJ)_/.test(stream.name)
       ? "has a name that begins with KV_ or OBJ_, which belong to buckets and object stores"
-      : subjectsFault(stream);
+      : settingsFault(stream);
     if (fault !== null) reading.error(node, `the stream ${quote(stream.name)} ${fault}`);
   },
 });
@@ -193,16 +216,6 @@ const BUCKET = defineSchema<DeclaredBucket>({
     accept_loss: acceptLoss(BUCKET_LOSS),
   },
   finish: checkEntry,
-});
-
-const listOf = <B>(label: string, schema: Schema<B>): Kind<readonly B[]> => ({
-  label,
-  schema,
-  yieldsToVariable: true,
-  read: (node, reading, key) =>
-    node.value.kind === "array"
-      ? node.value.items.flatMap((item) => readBlock(schema, item, reading) ?? [])
-      : reading.error(node, `${key} must be a list, such as ${key}: [{ name: … }]`),
 });
 
 export const declaredStreams = listOf("list of streams", STREAM);
