@@ -38,11 +38,11 @@ function sourcingEntry(state: MonitorState, account: string, one: SourcingView):
     origin: one.origin,
     api: one.api,
     filters: omit(one.filters),
-    state: one.state,
+    state: one.divergence === "" ? one.state : "diverged",
     origin_seq: one.originSeq,
     lag: heardAt === null ? null : one.lag,
     last_heard: heardAt === null ? null : dated(state, heardAt),
-    last_error: lastError?.text,
+    last_error: one.divergence || lastError?.text,
     last_error_at: lastError === null ? undefined : rfc3339(lastError.at),
     hint: isLost ? unreachableDomain(state, account, one.domain) : undefined,
   };

@@ -55,6 +55,14 @@ export interface LinkHealth {
   readonly error: LinkError | null;
   /** Null without a spool. */
   readonly spool: SpoolHealth | null;
+  /** The work queues that a server behind the link copies, with the messages that wait in them. */
+  readonly outboxes: readonly {
+    readonly stream: string;
+    readonly msgs: number;
+    readonly bytes: number;
+    /** In milliseconds; 0 if the outbox is empty. */
+    readonly oldestAge: number;
+  }[];
 }
 
 const MINUTE = 60_000;
@@ -170,25 +178,44 @@ export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): Lin
   const commands = discarded.reduce((sum, count) => sum + count, 0);
   const isAtRisk = spool !== null && (spool.discardsIn ?? Infinity) < WARNING_TIME;
   const queueError = ("state" in entry && entry.fleet?.error) || "";
+  const diverged = entry.diverged_mirrors ?? [];
+  const outboxes = (entry.outboxes ?? []).map(({ oldest_age, ...rest }) => ({
+    ...rest,
+    oldestAge: millis(oldest_age) ?? 0,
+  }));
   const sentences = [
     spool?.alarm,
     connection,
+    ...diverged.map(({ stream, error }) => `Stream ${stream}: ${error}`),
     !connection.includes(queueError) && `The device cannot store commands: ${queueError}`,
     "state" in entry && entry.fleet?.wait,
     ...(spool === null ? [] : spoolSentences(spool, isUp)),
+    ...outboxes.map((outbox) => outboxSentence(outbox, isUp)),
     dropped > 0 && `The link has dropped ${messages(dropped)}`,
     unconfirmed > 0 &&
       `${messages(unconfirmed)} may be lost, because a connection ended before the hub's confirmation`,
     commands > 0 && `The device has discarded ${counted(commands)} of its commands`,
   ];
   return {
-    level: level === "up" && (isAtRisk || Boolean(spool?.alarm)) ? "warning" : level,
+    level:
+      level === "up" && (isAtRisk || Boolean(spool?.alarm) || diverged.length > 0)
+        ? "warning"
+        : level,
     text: sentences.filter(Boolean).join(". "),
     connection,
     dropped,
     error: errorOf(entry),
     spool,
+    outboxes,
   };
+}
+
+function outboxSentence(
+  { stream, msgs, oldestAge }: LinkHealth["outboxes"][number],
+  isUp: boolean,
+): string {
+  if (msgs === 0 || (isUp && oldestAge < MINUTE)) return "";
+  return `The outbox ${stream} holds ${messages(msgs)}. The oldest waiting message is ${roughDuration(oldestAge)} old`;
 }
 
 function errorOf(entry: RemoteEntry | AcceptedEntry): LinkError | null {

@@ -33,7 +33,20 @@ export interface WireEntry {
   readonly top_subjects: readonly { readonly subject: string; readonly bytes: number }[];
 }
 
-interface EntryBase {
+/** A work queue that a server behind a link copies. */
+export type OutboxEntry = {
+  readonly stream: string;
+  readonly msgs: number;
+  readonly bytes: number;
+  readonly oldest_age: string;
+};
+
+export type LinkStreams = {
+  readonly outboxes?: readonly OutboxEntry[];
+  readonly diverged_mirrors?: readonly { readonly stream: string; readonly error: string }[];
+};
+
+interface EntryBase extends LinkStreams {
   readonly account: string;
   readonly since: string;
   readonly rtt: { readonly last: string | null };

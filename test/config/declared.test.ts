@@ -66,7 +66,10 @@ const INVALID: readonly (readonly [entries: string, fault: RegExp, top?: string]
   ["streams: [{ name: KV_a, subjects: [a] }]", /begins with KV_ or OBJ_/],
   ["streams: [{ name: OBJ_a, subjects: [a] }]", /begins with KV_ or OBJ_/],
   ["streams: [{ name: LOG }]", /needs subjects, sources or a mirror/],
-  ["streams: [{ name: A, mirror { name: B, domain: x }, sources: [{ name: C, domain: x }] }]", /both sources and a mirror/],
+  [
+    "streams: [{ name: A, mirror { name: B, domain: x }, sources: [{ name: C, domain: x }] }]",
+    /both sources and a mirror/,
+  ],
   [stream("sources: [{ name: A }]"), /a source needs a domain/],
   [stream("sources: [{ name: A, domain: x }, { name: A, domain: x }]"), /A in the domain x twice/],
   [stream("max_age: 1m, duplicate_window: 2m"), /duplicate_window above its max_age/],

@@ -19,6 +19,8 @@ export class Outbound {
   body = NO_BYTES;
   bodyStart = 0;
   bodyEnd = 0;
+  /** The receiver fetches the message again if it is lost. */
+  isExpendable = false;
 
   setSubject(bytes: Uint8Array, start = 0, end = bytes.length): this {
     this.subject = bytes;

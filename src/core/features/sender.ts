@@ -110,7 +110,10 @@ export class Sender {
     const m = this.#layOut(out, route.hash, isLocal ? null : route, isStored);
     if (isLocal) m.sentTo = route.subject;
     const isMixed = isStored && result.count > result.servers.length;
-    return this.#port.publishPermitted(origin, m, match, isMixed) > 0;
+    m.isExpendable = out.isExpendable;
+    const delivered = this.#port.publishPermitted(origin, m, match, isMixed);
+    m.isExpendable = false;
+    return delivered > 0;
   }
 
   /** The only receiver, if it is a client whose messages need no checks or changes. */

@@ -31,6 +31,8 @@ export class Message extends Frame {
    * forever.
    */
   isMetric = false;
+  /** Its receiver fetches it again if it is lost. */
+  isExpendable = false;
   /** The number of service imports that the message and its copies have crossed. */
   crossings = 0;
   /** The server published it on behalf of a hub, so no import may forward it to another hub. */

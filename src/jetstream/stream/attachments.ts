@@ -22,6 +22,8 @@ export interface StreamConsumer {
     readonly max_ack_pending: number;
     readonly inactive_threshold: number;
     readonly deliver_subject: string;
+    readonly ack_policy: string;
+    readonly metadata: ReadonlyMap<string, string>;
   };
   /** The members of `ConsumerInfo`. `isListed` leaves out the server's version. */
   info(isListed: boolean): JsonObject;

@@ -102,6 +102,7 @@ interface RemotesServer {
   readonly engine: BaseEngine;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
+  readonly jetstream?: { readonly service: { readonly view: MonitorState["jetstream"] } | null };
   readonly fleet?: { readonly devices: MonitorState["fleet"]; reloaded(): Promise<void> };
 }
 
@@ -184,7 +185,8 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     const { engine, spools: slot } = this.#server;
     const fleet = this.#server.fleet?.devices ?? null;
     const spools = slot.service?.views().filter((one) => one.remoteId === remote.id) ?? [];
-    const health = remoteHealth({ engine, now: now(), spools, fleet }, remote);
+    const jetstream = this.#server.jetstream?.service?.view;
+    const health = remoteHealth({ engine, now: now(), spools, fleet, jetstream }, remote);
     return { ...snapshot(remote), spool: spools[0]?.state ?? null, health };
   }
 

@@ -6,6 +6,7 @@
 import {
   type BaseEngine,
   each,
+  finish,
   gather,
   type Link,
   type Millis,
@@ -17,6 +18,7 @@ import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { type LinkHealth, linkHealth } from "../link-health.ts";
 import type { RemoteEntry } from "../link-status.ts";
+import { StreamsOfLinks } from "../link-streams.ts";
 import { membersView } from "../members.ts";
 import { type Query, queryText } from "../query.ts";
 import { deviceCounts, deviceEntry, listDevices, movedSpools } from "../roster/devices.ts";
@@ -28,7 +30,10 @@ import { shapingJson, wireEntry } from "../link-bytes.ts";
 
 const MINUTE: Millis = 60_000;
 
-type LinkState = Pick<MonitorState, "now" | "spools" | "fleet"> & { readonly engine: BaseEngine };
+type LinkState = Pick<MonitorState, "now" | "spools" | "fleet"> & {
+  readonly engine: BaseEngine;
+  readonly jetstream?: MonitorState["jetstream"] | undefined;
+};
 
 export interface LinkzOptions {
   readonly account?: string;
@@ -53,8 +58,19 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
   const spools = new Map<Link | null, SpoolView>();
   yield* each(state.spools, (spool) => spools.set(spool.link, spool));
   const offline = yield* listDevices(state, { account, online: false });
+  const streams = new Map<string, StreamsOfLinks>();
+  for (const name of new Set([
+    ...remotes.map((one) => one.account),
+    ...links.map((one) => one.account.name),
+  ]))
+    streams.set(name, yield* streamsOfLinks(state, name));
   const accepted = yield* gather(links, (link) =>
-    link.leaf?.solicited === true ? undefined : acceptedEntry(state, link, spools.get(link)),
+    link.leaf?.solicited === true
+      ? undefined
+      : {
+          ...acceptedEntry(state, link, spools.get(link)),
+          ...streams.get(link.account.name)?.of(link.leaf?.remoteDomain ?? ""),
+        },
   );
   const { limit, used } = engine.limits.subscriptions;
   return {
@@ -68,7 +84,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     subscription_memory: { max_bytes: Number.isFinite(limit) ? limit : undefined, bytes: used },
     bounds,
     held_back: held,
-    remotes: remotes.map((remote) => remoteEntry(state, remote)),
+    remotes: remotes.map((remote) => remoteEntry(state, remote, streams.get(remote.account))),
     cluster: membersView(state),
     gateways: gatewaysView(state),
     accepted,
@@ -77,6 +93,12 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     spools: omit(yield* hubSpools(state, account)),
     sourcing: state.jetstream === null ? undefined : yield* sourcingEntries(state, account),
   };
+}
+
+function* streamsOfLinks({ jetstream }: LinkState, account: string): Task<StreamsOfLinks> {
+  const found = new StreamsOfLinks();
+  yield* each(jetstream?.account(account)?.streams() ?? [], (stream) => found.add(stream));
+  return found;
 }
 
 function acceptedEntry(state: MonitorState, link: Link, spool?: SpoolView): JsonObject {
@@ -176,11 +198,12 @@ export function remoteAddress(remote: RemoteView): string {
 
 /** The health of a remote, as `frond links` would show it. */
 export function remoteHealth(state: LinkState, remote: RemoteView): LinkHealth {
-  const entry = remoteEntry(state, remote) as unknown as RemoteEntry;
+  const streams = finish(streamsOfLinks(state, remote.account));
+  const entry = remoteEntry(state, remote, streams) as unknown as RemoteEntry;
   return linkHealth(entry, dated(state, state.now));
 }
 
-function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
+function remoteEntry(state: LinkState, remote: RemoteView, streams?: StreamsOfLinks): JsonObject {
   const { link } = remote;
   const silent = silentSince(state, remote);
   return {
@@ -217,6 +240,7 @@ function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
     },
     spool: spoolJson(state.spools.find((spool) => spool.remoteId === remote.id)),
     fleet: state.fleet?.view(remote.id),
+    ...streams?.of(null),
   };
 }
 

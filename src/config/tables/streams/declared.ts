@@ -92,7 +92,10 @@ const originSchema = (name: string, kind: string, what: string) =>
       if (!NAME.test(origin.name))
         reading.error(node, `a ${kind}'s name must have ${NAME_RULE}, got ${quote(origin.name)}`);
       if (!/^[^\s.*>]+$/.test(origin.domain))
-        reading.error(node, `a ${kind} needs a domain without spaces, . * and >, got ${quote(origin.domain)}`);
+        reading.error(
+          node,
+          `a ${kind} needs a domain without spaces, . * and >, got ${quote(origin.domain)}`,
+        );
     },
   });
 const MIRROR = originSchema("jetstream.mirror", "mirror", "stream or bucket");
@@ -154,7 +157,8 @@ function checkEntry(
 
 function settingsFault(stream: DeclaredStream): string | null {
   const { subjects, sources, mirror, maxAge, duplicateWindow } = stream;
-  if (mirror === null && subjects.length + sources.length === 0) return "needs subjects, sources or a mirror";
+  if (mirror === null && subjects.length + sources.length === 0)
+    return "needs subjects, sources or a mirror";
   if (mirror !== null && subjects.length > 0) return "cannot have both subjects and a mirror";
   if (mirror !== null && sources.length > 0) return "cannot have both sources and a mirror";
   if (maxAge > 0 && duplicateWindow > maxAge) return "has a duplicate_window above its max_age";
@@ -183,9 +187,17 @@ const STREAM = defineSchema<DeclaredStream>({
   computed: {},
   rows: {
     ...COMMON,
-    subjects: row(subjectList, [], "The subjects to store. Required without `sources` or `mirror`."),
+    subjects: row(
+      subjectList,
+      [],
+      "The subjects to store. Required without `sources` or `mirror`.",
+    ),
     sources: row(listOf("list of sources", SOURCE), [], "The streams to copy into this one."),
-    duplicate_window: row(idWindow, 0, "How long a `Nats-Msg-Id` is remembered. 0 leaves it as it is, or at the API's default."),
+    duplicate_window: row(
+      idWindow,
+      0,
+      "How long a `Nats-Msg-Id` is remembered. 0 leaves it as it is, or at the API's default.",
+    ),
     retention: row(
       choice("limits", "workqueue"),
       "limits",

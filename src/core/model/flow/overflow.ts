@@ -11,6 +11,9 @@ import { Outbox } from "./outbox.ts";
 
 export class Overflow {
   readonly frames: Outbox;
+  /** Where the expendable frames start, counted from the first byte that has ever waited here. */
+  readonly expendable: number[] = [];
+  admittedBytes = 0;
   /** The bytes that the relay may add before live messages have their next turn. */
   #credit = 0;
 
@@ -33,6 +36,7 @@ export class Overflow {
     const { frames } = this;
     const bytes = room > 0 && frames.bytes > 0 ? frames.moveTo(queue, room, new FrameWalk()) : 0;
     frames.settle();
+    this.admittedBytes += bytes;
     // The relay has had its turn. Credit that it did not use is not saved up.
     if (bytes > 0) this.#credit = Math.min(this.#credit, 0) + bytes;
     return bytes > 0;

@@ -43,8 +43,8 @@ export function admitLive(engine: OutputHost, link: Link, output: PacedOutput, a
   const { shaper } = output;
   const roomOf = (isUrgent: boolean): number =>
     all ? Infinity : roomIn(engine, link, output, isUrgent);
-  if (output.overflow(false)?.admit(link.out, roomOf(false)) === true) shaper?.endLinger();
-  if (shaper !== null) output.overflow(true)?.admit(shaper.urgentQueue, roomOf(true));
+  if (output.admit(link, link.out, roomOf(false))) shaper?.endLinger();
+  if (shaper !== null) output.admit(link, shaper.urgentQueue, roomOf(true));
 }
 
 function roomIn(engine: OutputHost, link: Link, output: PacedOutput, isUrgent: boolean): number {

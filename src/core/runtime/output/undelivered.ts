@@ -2,6 +2,7 @@
  * Accounts for the output of a solicited leaf link that ends. Unsent messages pass to the link that
  * replaces it, or count as dropped. Sent ones that no PONG has confirmed are counted and never sent
  * again, because they may have arrived. The relay and the intake repeat theirs, so those are left out.
+ * Expendable messages are not counted either.
  */
 import { quoteText } from "../../bytes/ascii.ts";
 import { FrameWalk } from "../../model/flow/frame-walk.ts";
@@ -26,9 +27,9 @@ export function passToSuccessor(link: Link): void {
 export function countUndelivered(engine: OutputHost, link: Link): void {
   const output = link.paced;
   if (output === null || link.leaf?.solicited !== true) return;
-  const unsent = [...takeUnsent(link), ...(link.leaf.inheritance?.frames.splice(0) ?? [])];
+  const unsent = [...takeUnsent(link, true), ...(link.leaf.inheritance?.frames.splice(0) ?? [])];
   for (const frame of unsent) dropFrame(engine, output, frame);
-  const unconfirmed = (output.unconfirmedMsgs = output.liveInFlight);
+  const unconfirmed = (output.unconfirmedMsgs = output.possibleLosses);
   if (unsent.length > 0)
     engine.log(
       "warn",
@@ -73,21 +74,27 @@ export function dropFrame(engine: OutputHost, output: PacedOutput, frame: Unsent
 }
 
 /** Empties the link's queues, and returns their live messages. Each subject keeps its order. */
-function takeUnsent(link: Link): UnsentFrame[] {
+function takeUnsent(link: Link, skipsExpendable = false): UnsentFrame[] {
   const output = link.paced as PacedOutput;
+  const ofQueue = (queue: Outbox | undefined, position: number, index: 0 | 1): UnsentFrame[] => {
+    const expendable = skipsExpendable ? output.expendable?.[index] : undefined;
+    const overflow = output.overflows?.[index];
+    return [
+      ...take(queue, position, [...(output.relayed?.[index] ?? []), ...(expendable ?? [])]),
+      ...take(overflow?.frames, overflow?.admittedBytes, expendable && overflow?.expendable),
+    ];
+  };
   const frames = [
-    ...take(output.shaper?.urgentQueue, output.urgentHandedOver, output.relayed?.[1]),
-    ...take(output.overflow(true)?.frames),
-    ...take(link.out, output.handedOver, output.relayed?.[0]),
-    ...take(output.overflow(false)?.frames),
+    ...ofQueue(output.shaper?.urgentQueue, output.urgentHandedOver, 1),
+    ...ofQueue(link.out, output.handedOver, 0),
   ];
   link.outMsgs -= frames.length;
   for (const { payloadSize } of frames) link.outBytes -= payloadSize;
   return frames;
 }
 
-/** The queue starts at `position`. `relayed` has the positions of the frames to leave out. */
-function take(queue: Outbox | undefined, position = 0, relayed: number[] = []): UnsentFrame[] {
+/** The queue starts at `position`. `left` has the positions of the frames to leave out. */
+function take(queue: Outbox | undefined, position = 0, left: number[] = []): UnsentFrame[] {
   if (queue === undefined || queue.bytes === 0) return [];
   const all = new Uint8Array(queue.bytes);
   let length = 0;
@@ -96,7 +103,7 @@ function take(queue: Outbox | undefined, position = 0, relayed: number[] = []): 
     length += piece.length;
   }
   queue.clear();
-  const skipped = new Set(relayed);
+  const skipped = new Set(left);
   const frames: UnsentFrame[] = [];
   for (let at = 0; at < length;) {
     const walk = new FrameWalk();

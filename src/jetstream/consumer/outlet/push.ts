@@ -6,6 +6,7 @@ import { headerOf } from "../../base/headers.ts";
 import type { Closable, Inbound, Outbound, Target } from "../../base/host.ts";
 import { subjectOf } from "../../base/messaging.ts";
 import { prefixesOf } from "../ack-subject.ts";
+import { isInternal } from "../config.ts";
 import type { Consumer } from "../consumer.ts";
 import { Deadline } from "../deadline.ts";
 import {
@@ -33,6 +34,8 @@ export class PushOutlet implements Outlet {
   readonly #interval: Millis;
   readonly #subscriptions: Closable[] = [];
   readonly #flowPrefix: Latin1 = "";
+  /** The receiver is a mirror or source, and the stream keeps what that has not stored. */
+  readonly #isFetchedAgain: boolean;
   #target: Target;
   #watcher: Closable;
   #isCongested = false;
@@ -51,6 +54,9 @@ export class PushOutlet implements Outlet {
   constructor(consumer: Consumer) {
     const { config, stream, name } = consumer;
     this.#consumer = consumer;
+    this.#isFetchedAgain =
+      config.ack_policy === "flow_control" ||
+      (isInternal(config) && stream.config.retention === "limits");
     this.#interval = config.idle_heartbeat / NANOS_PER_MILLI;
     this.#heartbeat = this.#interval > 0 ? new Deadline(stream.host, () => this.#beat()) : null;
     this.#target = this.#makeTarget();
@@ -87,7 +93,10 @@ export class PushOutlet implements Outlet {
 
   /** HOT PATH. */
   send(message: Outbound, size: number, now: Millis): boolean {
-    if (!this.#target.deliver(message)) {
+    message.isExpendable = this.#isFetchedAgain;
+    const isDelivered = this.#target.deliver(message);
+    message.isExpendable = false;
+    if (!isDelivered) {
       this.#consumer.delivery.wakeAt(now + UNDELIVERED_RETRY_DELAY);
       return false;
     }

@@ -98,7 +98,7 @@ function linkRow(entry: RemoteEntry | AcceptedEntry, now: string): Row {
     entry.link === null ? "-" : (entry.rtt.last?.replace(/(\.\d)\d+/, "$1") ?? "-"),
     count(entry.in?.msgs),
     count(entry.out.msgs),
-    spoolText(entry.spool),
+    spoolText(backlogOf(entry)),
   ];
   return { cells, state: stateText(linkHealth(entry, now)) };
 }
@@ -109,6 +109,17 @@ function offlineRow(device: DeviceEntry, waiting: SpoolEntry | undefined, now: s
   const { level, text } = deviceStatus(device, now);
   const health = waiting && spoolHealth(waiting, Date.parse(now) - Date.parse(device.since));
   return { cells, state: stateText({ level, text: absentLeafText(text, health ?? null) }) };
+}
+
+/** What waits in the link's spool and outboxes; undefined if it has neither. */
+function backlogOf({
+  spool,
+  outboxes = [],
+}: RemoteEntry | AcceptedEntry): Pick<SpoolEntry, "msgs" | "bytes"> | undefined {
+  const parts = spool === undefined ? outboxes : [spool, ...outboxes];
+  const sum = (member: "msgs" | "bytes"): number =>
+    parts.reduce((total, part) => total + part[member], 0);
+  return parts.length === 0 ? undefined : { msgs: sum("msgs"), bytes: sum("bytes") };
 }
 
 function spoolText(spool: Pick<SpoolEntry, "msgs" | "bytes"> | undefined): string {
