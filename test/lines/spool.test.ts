@@ -72,20 +72,22 @@ for (const spool of ["", "confirm: stream"]) {
   });
 }
 
-test("a link without an inbox warns, and names the permission to add", async (t) => {
+test("a link without an inbox warns if a stream may lie beyond the hub, and names the permission to add", async (t) => {
   const only = (subjects: string): string =>
     users().replace(
       "edge, password: p",
       `edge, password: p, permissions { subscribe: [${subjects}] }`,
     );
-  const site = await Site.start(t, { ...LINE, hub: only('"commands.>"'), login: "edge:p" });
+  const hubLeafnodes = 'remotes: [{ url: "nats://10.0.0.1:7422", account: A }]';
+  const hub = only('"commands.>"');
+  const site = await Site.start(t, { ...LINE, hub, hubLeafnodes, login: "edge:p" });
   await site.warmUp();
   match(site.spool.warning ?? "", /no inbox.*subscribe to "_INBOX_leaf\.>"/);
   equal(site.log.filter((line) => line.includes("no inbox")).length, 1);
   await site.reload("hub", { hub: only('"commands.>", "_INBOX_leaf.>"') });
   site.line.reset();
   await site.warmUp();
-  deepEqual([site.spool.warning, site.spool.confirmed], ["", { stream: 1, hub: 1 }]);
+  deepEqual([site.spool.warning, site.spool.confirmed], ["", { stream: 2, hub: 0 }]);
 });
 
 test("acknowledgements behind one large download are neither refusals nor repeated", async (t) => {

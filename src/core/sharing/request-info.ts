@@ -16,6 +16,7 @@ import {
   VERSION_LINE,
   withoutRequestInfo,
 } from "../protocol/header-block.ts";
+import { repeatAge } from "../subject/spool-reply.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
 import { requesterOf, Link } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
@@ -96,7 +97,8 @@ export class RequestInfo {
   /** The message's headers with the request info of `link`, replacing any existing one. */
   header(link: Identity, m: Message, to: Latin1): Uint8Array {
     const sent = this.#engine.router.rewriter.asSent(m);
-    const needsReply = sent.replyEnd !== 0 && (isOfFastBatch(sent) || isPull(to, m));
+    const needsReply =
+      sent.replyEnd !== 0 && (isOfFastBatch(sent) || isRepeat(sent) || isPull(to, m));
     const block = needsReply ? this.#withReply(link, sent) : this.#blockOf(link);
     if (m.headerEnd === 0) return block;
     const old = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
@@ -108,8 +110,8 @@ export class RequestInfo {
   }
 
   /**
-   * Adds the original reply, which the import replaces. JetStream needs it for a fast batch's id
-   * and to check that a pull requester is still subscribed.
+   * Adds the original reply, which the import replaces. JetStream needs it for a fast batch's id,
+   * for a spool's mark, and to check that a pull requester is still subscribed.
    */
   #withReply(link: Identity, m: Message): Uint8Array {
     const reply = JSON.stringify(latin1ToUtf8(latin1(m.bytes, m.replyStart, m.replyEnd)));
@@ -158,6 +160,8 @@ export function namesOtherAccount(header: Latin1, account: string): boolean {
 function blockWith(json: string): Uint8Array {
   return utf8Bytes(`${VERSION_LINE}${REQUEST_INFO}: ${json}\r\n\r\n`);
 }
+
+const isRepeat = (m: Message): boolean => repeatAge(m.bytes, m.replyStart, m.replyEnd) >= 0;
 
 function isOfFastBatch({ bytes, replyStart, replyEnd }: Message): boolean {
   const at = replyEnd - FAST_BATCH.length;

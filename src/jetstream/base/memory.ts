@@ -11,6 +11,8 @@ export interface AccountMemory {
   readonly subjects: MemoryShare;
   /** The ids in duplicate windows. */
   readonly messageIds: MemoryShare;
+  /** The ids that spools have generated, beyond those windows. */
+  readonly spoolIds: MemoryShare;
   /** Streams, sources and consumers with their configs. */
   readonly assets: MemoryShare;
   /** What consumers remember of single messages. */
@@ -29,6 +31,7 @@ export function accountMemory(bus: Bus): AccountMemory {
   return {
     subjects: share(),
     messageIds: share(),
+    spoolIds: share(),
     assets: share(),
     deliveries: share(),
     pulls: share(),

@@ -8,16 +8,23 @@
  *     <seq>-<token>.…  the answer to a batch of one message, in the form that JetStream prescribes
  *     0<n>-<token>.…   the answers to the link's nth longer batch
  *     q<id>            the answer to one of the spool's own requests
+ *
+ * A sequence may have marks in front of it, which `core/subject/spool-reply.ts` describes.
  */
 import {
   copyBytes,
+  DIRECT_INBOX,
   type FeaturePort,
   type Latin1,
   latin1,
   latin1Bytes,
   type LeafState,
   Message,
+  type Millis,
+  skipMarks,
   Slab,
+  SPOOL_TOKEN_LENGTH,
+  UNKNOWN_AGE_MARK,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import {
@@ -27,12 +34,11 @@ import {
   numberAt,
   putSequence,
   type Reply,
-  TOKEN_LENGTH,
 } from "../../spool/index.ts";
 
 const [DOT, ZERO, LOWER_R, TILDE] = [46, 48, 114, 126];
-/** A letter, a sequence, and a dot or the tokens of a batch. */
-const SEQ_ROOM = 56;
+/** A letter, the marks, a sequence, and a dot or the tokens of a batch. */
+const SEQ_ROOM = 72;
 const BATCH_SUFFIX = new Slab(latin1Bytes(".$FI"));
 /** The digits of a batch's operations. */
 const [START, APPEND, COMMIT] = [48, 49, 50];
@@ -44,7 +50,7 @@ export function hasSpoolReply(m: Message): boolean {
   const { bytes, replyStart, replyEnd } = m;
   let last = replyEnd - 1;
   while (last > replyStart && bytes[last] !== DOT) last--;
-  const mark = last - TOKEN_LENGTH - 1;
+  const mark = last - SPOOL_TOKEN_LENGTH - 1;
   return mark > replyStart && bytes[mark] === TILDE && bytes[mark - 1] === DOT;
 }
 
@@ -80,23 +86,30 @@ export class Inbox {
   readonly prefix: Latin1;
   readonly token: string;
   readonly bytes: Uint8Array;
+  /** It is not announced, and only the streams on the hub itself can answer. */
+  readonly isDirect: boolean;
   readonly #source: Slab;
   /** The tokens that all messages of the newest batch share. */
-  #batch: { readonly id: number; readonly tokens: Slab } | null = null;
+  #batch: { readonly id: number; readonly mark: string; readonly tokens: Slab } | null = null;
 
   private constructor(prefix: Latin1, token: string) {
     this.token = token;
     this.prefix = prefix;
+    this.isDirect = prefix.startsWith(DIRECT_INBOX);
     this.bytes = latin1Bytes(prefix);
     this.#source = new Slab(this.bytes);
   }
 
   /** Null if the link may receive no inbox. Permissions often allow one prefix for each user. */
   static of(
-    { receiveFilter }: Pick<LeafState, "receiveFilter">,
+    {
+      receiveFilter,
+      hasDirectAcks,
+    }: Pick<LeafState, "receiveFilter"> & { readonly hasDirectAcks?: boolean },
     random: () => number,
+    now: Millis = 0,
   ): Inbox | null {
-    const token = newToken(random);
+    const token = newToken(random, now);
     const allowed = (receiveFilter?.rules.allow ?? []).filter((rule) =>
       /^_INBOX[^*>~ \t]*\.>$/.test(rule),
     );
@@ -104,21 +117,27 @@ export class Inbox {
       const prefix = utf8ToLatin1(`${rule.slice(0, -1)}~${token}.`);
       if (receiveFilter?.allows(`${prefix}1` as Latin1) !== false) return new Inbox(prefix, token);
     }
-    return null;
+    return hasDirectAcks === true ? new Inbox(`${DIRECT_INBOX}~${token}.` as Latin1, token) : null;
   }
 
   /** Builds a copy of `m` whose answers come to this inbox. */
-  withReply({ builder }: FeaturePort, m: Message, seq: number, reply: Reply): Message {
+  withReply(
+    { builder }: FeaturePort,
+    m: Message,
+    seq: number,
+    reply: Reply,
+    mark: string,
+  ): Message {
     const names =
       m.subjectEnd - m.subjectStart + this.bytes.length + SEQ_ROOM + m.replyEnd - m.replyStart;
     const slab = builder.begin(names, m.headerLength, m.size);
     let at = builder.endSubject(copyBytes(slab, 0, m, m.subjectStart, m.subjectEnd), m.hash);
     at = copyBytes(slab, at, this.#source, 0, this.bytes.length);
     if (reply === "retry") slab.bytes[at++] = LOWER_R;
-    at =
-      typeof reply === "string"
-        ? putSequence(slab.bytes, at, seq)
-        : this.#putBatch(slab, at, reply);
+    if (typeof reply === "string") {
+      for (let i = 0; i < mark.length; i++) slab.bytes[at++] = mark.charCodeAt(i);
+      at = putSequence(slab.bytes, at, seq);
+    } else at = this.#putBatch(slab, at, reply, mark);
     if (m.replyEnd !== 0) {
       slab.bytes[at] = DOT;
       at = copyBytes(slab, at + 1, m, m.replyStart, m.replyEnd);
@@ -130,7 +149,7 @@ export class Inbox {
 
   /** The `BatchPlace.id` in the subject of a batch's answer. */
   batchIdOf({ bytes, subjectStart, subjectEnd }: Message): number {
-    const at = subjectStart + this.bytes.length;
+    const at = skipMarks(bytes, subjectStart + this.bytes.length, subjectEnd);
     return (bytes[at] === ZERO ? -1 : 1) * numberAt(bytes, at, subjectEnd);
   }
 
@@ -141,11 +160,18 @@ export class Inbox {
   }
 
   /** A batch's ID repeats the token, because it must differ from those of other devices. */
-  #putBatch(slab: Slab, start: number, { id, flow, count, isClosed }: BatchPlace): number {
+  #putBatch(
+    slab: Slab,
+    start: number,
+    { id, flow, count, isClosed }: BatchPlace,
+    mark: string,
+  ): number {
     const { bytes } = slab;
-    if (this.#batch?.id !== id) {
-      const text = `${id < 0 ? `0${-id}` : id}-${this.token}.${flow}.fail.`;
-      this.#batch = { id, tokens: new Slab(latin1Bytes(text)) };
+    if (this.#batch?.id !== id || this.#batch.mark !== mark) {
+      const [name, zero] =
+        id < 0 ? [`0${-id}`, mark === UNKNOWN_AGE_MARK ? "0" : ""] : [mark + id, ""];
+      const text = `${name}-${this.token}.${zero}${flow}.fail.`;
+      this.#batch = { id, mark, tokens: new Slab(latin1Bytes(text)) };
     }
     const { tokens } = this.#batch;
     let at = copyBytes(slab, start, tokens, 0, tokens.bytes.length);

@@ -61,8 +61,8 @@ export class Requests {
   }
 
   /** Starts a timeout for what was sent so far. Returns the function that cancels it. */
-  timeout(wait: Millis, expired: () => void): () => void {
-    const timeout = { isPonged: this.#link.mark(), wait, expired, deadline: Infinity };
+  timeout(wait: Millis, expired: () => void, isOnward = false): () => void {
+    const timeout = { isPonged: this.#link.mark(isOnward), wait, expired, deadline: Infinity };
     this.#timeouts.add(timeout);
     return () => this.#timeouts.delete(timeout);
   }

@@ -40,9 +40,13 @@ export class AckWindow {
     return this.unanswered >= this.size;
   }
 
+  get hasOverflowed(): boolean {
+    return this.#ceiling !== Infinity;
+  }
+
   /** The part of its weight that counts for a message in a batch. */
   get batchShare(): number {
-    return this.#ceiling === Infinity ? BATCH_SHARE : 1;
+    return this.hasOverflowed ? 1 : BATCH_SHARE;
   }
 
   /** A stream's queue has overflowed with what is in flight. */

@@ -15,6 +15,8 @@ export class Lane {
   /** The number of messages that lost links left unconfirmed, and the highest sequence of them. */
   unconfirmed = 0;
   lastUnconfirmed = 0;
+  /** The highest sequence that was sent in its turn. */
+  lastSent = 0;
   /** The longest link that ended while one and the same large message was crossing it. */
   longestInterrupted: Millis = 0;
   /** Batches stop after this many failures. Once they have stopped, the next link gets one try. */
@@ -36,6 +38,10 @@ export class Lane {
     if (this.#interruptions > 1)
       this.longestInterrupted = Math.max(this.longestInterrupted, linkAge);
     return this.#interruptions >= MAX_INTERRUPTIONS;
+  }
+
+  mayHaveSent(seq: number): boolean {
+    return seq <= this.lastSent || seq <= this.lastUnconfirmed;
   }
 
   /** A message is being sent. Returns true if it counts as resent. */

@@ -2,6 +2,7 @@
  * With `confinesLogins`, a login may name only reply subjects to which it may subscribe. A stream or
  * a service answers with its own permissions, so any other reply subject would let the login publish there.
  */
+import { isDirectInbox } from "../../subject/spool-reply.ts";
 import { goQuote, isText, type Latin1, latin1ToUtf8 } from "../../bytes/ascii.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -36,6 +37,7 @@ export function hasForeignReply(engine: OutputHost, link: Link, m: Message): boo
     const end = m.replyStart + inbox.length;
     if (end < m.replyEnd && isText(inbox, m.bytes, m.replyStart, end)) return false;
   }
+  if (link.leaf !== null && isDirectInbox(m.bytes, m.replyStart, m.replyEnd)) return false;
   return !isOwnDelivery(engine, link, m) && mustRemoveReply(engine, link, replyOf(m));
 }
 

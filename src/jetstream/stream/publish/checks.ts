@@ -343,7 +343,7 @@ function checkDuplicate(
 ): ApiError | null {
   const { msgId } = pub.headers;
   if (msgId === "") return null;
-  pub.duplicateOf = writer.dedupe.find(msgId, pub.view);
+  pub.duplicateOf = writer.dedupe.find(msgId, pub);
   return pub.duplicateOf > 0 || (staged.count > 0 && staged.ids.has(msgId)) ? DUPLICATE : null;
 }
 

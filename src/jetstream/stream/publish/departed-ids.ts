@@ -56,7 +56,7 @@ export class DepartedIds {
     this.#unsyncedBytes = this.#recent.length;
   }
 
-  /** Visits the IDs that have not expired. The view has the message's sequence, time and subject. */
+  /** Visits the IDs, also expired ones. The view has the message's sequence, time and subject. */
   read(visit: (id: Latin1, view: MessageView) => void): void {
     const [version, ...noted] = this.#stream.store.getNote(NAME)?.split("\n") ?? [];
     if (version !== VERSION) return;
@@ -66,9 +66,9 @@ export class DepartedIds {
     const view = new MessageView();
     for (const text of [...texts, ...lacking]) {
       const [seq, time, subject, id] = JSON.parse(text) as Entry;
-      if (this.#isExpired({ seq, time })) continue;
       Object.assign(view, { seq, time: wallTime(time) }).set(latin1Bytes(subject), null, NO_BYTES);
       visit(id, view);
+      if (this.#isExpired(view)) continue;
       if (lacking.includes(text)) this.#append(text);
       this.#count(view, text);
     }

@@ -1,5 +1,18 @@
 /** A message on its way into a stream, and the headers that the stream acts on. */
-import { latin1, type Latin1, latin1Bytes, parseDuration } from "../../../core/index.ts";
+import {
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  type Millis,
+  NO_SPOOL,
+  parseDuration,
+  repeatAge,
+  utf8ToLatin1,
+} from "../../../core/index.ts";
+import { decode, record, text } from "../../base/codec.ts";
+import { ApiError } from "../../base/errors.ts";
+import type { Inbound } from "../../base/host.ts";
 import { REQUIRED_API_LEVEL } from "../../base/headers.ts";
 import { type MessageStore, MessageView } from "../../store/index.ts";
 
@@ -53,7 +66,9 @@ const KNOWN = Object.entries(HEADER_NAMES).map(([member, name]) => ({
 const [LF, CR, SPACE, CAPITAL_N] = [10, 13, 32, 78];
 
 /** HOT PATH. Reads the block in one pass. Of two headers with the same name, the first counts. */
-export function readHeaders(view: MessageView): Readonly<PublishHeaders> {
+export function readHeaders(
+  view: Pick<MessageView, "headerBytes" | "headerStart" | "headerEnd">,
+): Readonly<PublishHeaders> {
   const { headerBytes: bytes, headerEnd: end } = view;
   let headers: PublishHeaders | null = null;
   let seen = 0;
@@ -112,6 +127,18 @@ export function parseTtl(value: string): number {
   return /^\d{1,19}$/.test(value) ? Number(value) : TTL_INVALID;
 }
 
+const CLIENT_INFO = record("ClientInfo", { reply: text });
+
+/** A service import replaces the reply subject, and keeps some originals in the client info. */
+export function originalReply(requestInfo: Latin1): Latin1 {
+  try {
+    return utf8ToLatin1(decode(latin1ToUtf8(requestInfo), CLIENT_INFO).reply);
+  } catch (cause) {
+    if (cause instanceof ApiError) return "";
+    throw cause;
+  }
+}
+
 /** Who made a message. Only a client's message is subject to all checks. */
 export type Origin = "client" | "source" | "mirror" | "server";
 
@@ -126,6 +153,8 @@ export class Publication {
   expiredSeq = 0;
   /** The new total, if this is an increment of a counter. */
   counter = "";
+  /** The message as it has arrived, while it is being handled. */
+  request: Inbound | null = null;
 
   /** HOT PATH. Call this after the view has been filled. */
   begin(origin: Origin): this {
@@ -133,8 +162,24 @@ export class Publication {
     this.origin = origin;
     this.duplicateOf = this.expiredSeq = 0;
     this.counter = "";
+    this.request = null;
     this.headers = view.headerStart === view.headerEnd ? NO_HEADERS : readHeaders(view);
     return this;
+  }
+
+  /** The age that a spool has given a message that it may have sent before. Otherwise negative. */
+  get repeatAge(): Millis {
+    if (this.request === null) return NO_SPOOL;
+    const { bytes, replyStart, replyEnd, payloadStart, headerLength } = this.request;
+    const age = repeatAge(bytes, replyStart, replyEnd);
+    if (age !== NO_SPOOL) return age;
+    const { requestInfo } = readHeaders({
+      headerBytes: bytes,
+      headerStart: payloadStart,
+      headerEnd: payloadStart + headerLength,
+    });
+    const reply = latin1Bytes(requestInfo === "" ? "" : originalReply(requestInfo));
+    return repeatAge(reply, 0, reply.length);
   }
 
   get headerSize(): number {

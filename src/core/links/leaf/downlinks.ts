@@ -1,0 +1,170 @@
+/**
+ * Tells the leaf nodes below a site what the site's uplinks have confirmed. A leaf node asks after a
+ * PONG, so its question covers all messages before that PONG. The site answers:
+ *
+ * 1. `resend`, if a new uplink is ready, or if messages were lost and all uplinks are ready. The leaf
+ *    node then sends all that is unconfirmed again. This needs no question.
+ * 2. Nothing yet, while an uplink has unconfirmed or lost messages of the link, or is starting.
+ * 3. `down`, if an uplink is down. No stream behind it can answer.
+ * 4. Otherwise `confirmed`.
+ *
+ * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
+ */
+import { isText } from "../../bytes/ascii.ts";
+import type { Millis } from "../../contract/contract.ts";
+import type { Timer } from "../../contract/timer-queue.ts";
+import { buildResult, Match, partOf } from "../../model/account/match.ts";
+import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import { KIND_CLIENT } from "../../model/link/kinds.ts";
+import type { Link, Subscription } from "../../model/link/link.ts";
+import { Downlink, type Uplink, type UplinkKind } from "../../model/link/onward.ts";
+import { type Message, subjectOf } from "../../model/message.ts";
+import type { Fields } from "../../protocol/connect.ts";
+import type { LinksHost } from "../host.ts";
+import { askOnward, sendOnward } from "../../runtime/output/onward.ts";
+
+/** No event reports that a remote has failed or was removed, so waiting links are checked this often. */
+const CHECK_INTERVAL: Millis = 250;
+const MAX_PREFIX = 256;
+const MAX_WAITS = 64;
+
+/** The first PONG follows the hub's interest. */
+const isReady = (link: Link | null): link is Link =>
+  link?.state === "active" && link.isRegistered && (link.paced?.window.answered ?? 0) > 0;
+
+export class Downlinks {
+  readonly #engine: LinksHost;
+  readonly #waiting = new Set<Link>();
+  #timer: Timer | null = null;
+  #isTicking = false;
+
+  constructor(engine: LinksHost) {
+    this.#engine = engine;
+  }
+
+  kindFor(link: Link): UplinkKind {
+    const uplinks = this.#uplinksOf(link);
+    if (uplinks.length === 0) return "";
+    return uplinks.some(({ hasSpool }) => hasSpool) ? "spool" : "queue";
+  }
+
+  /** Takes a line from a leaf node below. */
+  asked(link: Link, fields: Fields): void {
+    const { leaf } = link;
+    if (leaf === null) return;
+    const isNew = leaf.downlink === null;
+    const downlink = (leaf.downlink ??= new Downlink());
+    if (isNew) downlink.known = readyIds(this.#uplinksOf(link));
+    if (fields.string("uplink") === "replay") {
+      const prefix = fields.string("reply_prefix");
+      downlink.replayPrefix = prefix.length <= MAX_PREFIX ? prefix : "";
+      return;
+    }
+    // A question that has crossed a `resend` is replaced, but its messages still count.
+    const added = downlink.used.splice(0).map((uplink) => this.#waitFor(uplink, downlink));
+    downlink.waits = downlink.waits.concat(added);
+    downlink.isLost ||= downlink.waits.splice(MAX_WAITS).length > 0;
+    downlink.question = fields.int("question");
+    this.#review(link);
+  }
+
+  /** An uplink has registered, or has had an answer. `isNew`: its first PONG, or a `resend`. */
+  uplinkChanged(uplink: Link, isNew: boolean): void {
+    if (!isNew && isReady(uplink)) this.#reviewWaiting();
+    else for (const link of uplink.account.leaves) this.#review(link);
+  }
+
+  /** HOT PATH. The receivers of a message from this link, without those that have had it before. */
+  receiversOf(link: Link, prefix: string, m: Message, match: Match): Match {
+    const end = m.replyStart + prefix.length;
+    if (end > m.replyEnd || !isText(prefix, m.bytes, m.replyStart, end)) return match;
+    const lacks = ({ link: to }: Subscription): boolean =>
+      to.leaf === null ? to.kind !== KIND_CLIENT && to.route === null : to.leaf.isUplink;
+    const subs = link.account.sublist.match(subjectOf(m), []).filter(lacks);
+    return new Match(buildResult([partOf(subs)], this.#engine.output.pool), null);
+  }
+
+  #review(link: Link): void {
+    const downlink = link.state === "active" ? (link.leaf?.downlink ?? null) : null;
+    this.#waiting.delete(link);
+    if (downlink === null) return;
+    const uplinks = this.#uplinksOf(link);
+    const ready = readyIds(uplinks);
+    for (const { link: uplink } of uplinks)
+      if (uplink?.isRegistered === true && !isReady(uplink)) this.#ping(uplink);
+    downlink.waits = downlink.waits.filter((isOver) => !isOver());
+    const [isSettled, isUp] = [downlink.waits.length === 0, ready.length === uplinks.length];
+    if (
+      ready.some((id) => !downlink.known.includes(id)) ||
+      (downlink.isLost && isSettled && isUp)
+    ) {
+      Object.assign(downlink, { known: ready, used: [], waits: [], isLost: false, question: 0 });
+      return sendOnward(this.#engine, link, "resend");
+    }
+    if (downlink.question === 0) return;
+    const isStarting = uplinks.some((one) => !isReady(one.link) && one.isStarting);
+    if (!isSettled || downlink.isLost || isStarting) return this.#wait(link);
+    const isDown = !isUp || uplinks.some((one) => one.link?.leaf?.onward?.isDown === true);
+    sendOnward(
+      this.#engine,
+      link,
+      isDown ? "down" : "confirmed",
+      `,"question":${downlink.question}`,
+    );
+    downlink.question = 0;
+  }
+
+  #waitFor(uplink: Link, downlink: Downlink): () => boolean {
+    const output = uplink.paced as PacedOutput;
+    const onward = uplink.leaf?.onward ?? null;
+    let ends: readonly [number, number] | null = null;
+    return () => {
+      if (uplink.state !== "active") return (downlink.isLost = true);
+      // A message in the overflow has no position yet.
+      if (output.overflowBytes === 0)
+        ends ??= [output.position(uplink, false), output.position(uplink, true)];
+      const covers = ([ordinary, urgent]: readonly [number, number]): boolean =>
+        ends !== null && ordinary >= ends[0] && Math.max(urgent, 0) >= ends[1];
+      if (!covers([output.confirmed(false), output.confirmed(true)])) {
+        this.#ping(uplink);
+        return false;
+      }
+      if (onward === null) return true;
+      if (covers(onward.confirmed)) return true;
+      askOnward(this.#engine, uplink, onward);
+      return false;
+    };
+  }
+
+  #ping(uplink: Link): void {
+    uplink.paced?.askToConfirm(uplink);
+    if (!uplink.dirty) this.#engine.output.markDirty(uplink);
+  }
+
+  #wait(link: Link): void {
+    this.#waiting.add(link);
+    if (this.#isTicking) return;
+    const engine = this.#engine;
+    this.#isTicking = true;
+    this.#timer ??= engine.scheduler.timers.create("downlinks", () => {
+      this.#isTicking = false;
+      this.#reviewWaiting();
+    });
+    this.#timer.set(engine.now + CHECK_INTERVAL);
+  }
+
+  #reviewWaiting(): void {
+    // A review adds the link again.
+    for (const link of Array.from(this.#waiting)) this.#review(link);
+  }
+
+  #uplinksOf({ account }: Link): readonly Uplink[] {
+    return this.#engine.hooks.uplinks?.(account.name) ?? [];
+  }
+}
+
+/** An uplink whose own site has asked for a `resend` counts as a new one. */
+const readyIds = (uplinks: readonly Uplink[]): string[] =>
+  uplinks.flatMap(({ link }) =>
+    isReady(link) ? [`${link.id} ${link.leaf?.onward?.resends}`] : [],
+  );

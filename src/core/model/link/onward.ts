@@ -1,0 +1,51 @@
+/**
+ * The two ends of the exchange by which a site tells a leaf node below it what its uplinks have
+ * confirmed. Its PONG only says that it has queued a message. `links/leaf/downlinks.ts` has the rules.
+ */
+import type { Link } from "./link.ts";
+
+/** What a server does with messages for its uplinks: it has none, queues them all, or spools some. */
+export type UplinkKind = "" | "queue" | "spool";
+
+/** The lower end. */
+export class Onward {
+  readonly kind: UplinkKind;
+  /** The site's uplinks have confirmed the ordinary and the urgent queue up to these positions. */
+  confirmed: readonly [number, number] = [0, 0];
+  /** The site had no uplink for the last of those messages, so no stream behind it can answer. */
+  isDown = false;
+  /** How often the site has asked for all unconfirmed messages again. */
+  resends = 0;
+  /** The number of the last question, or 0 while the site does not track this link. */
+  asked = 0;
+  /** The positions that the open question is about. */
+  open: readonly [number, number] | null = null;
+
+  constructor(kind: UplinkKind) {
+    this.kind = kind;
+  }
+}
+
+/** The upper end. */
+export class Downlink {
+  /** The uplinks that have taken messages of this link since its last question. */
+  used: Link[] = [];
+  /** An uplink has dropped one of them, or has closed before it confirmed them. */
+  isLost = false;
+  /** The number of the open question, or 0. */
+  question = 0;
+  /** Each returns whether an uplink has confirmed its part of the question, or never will. */
+  waits: (() => boolean)[] = [];
+  /** The IDs of the uplinks that were ready when the link was last told to start again. */
+  known: readonly string[] = [];
+  /** A reply subject that starts with this marks a message that only the uplinks lack. */
+  replayPrefix = "";
+}
+
+/** One of the remotes through which an account reaches a hub. */
+export interface Uplink {
+  readonly link: Link | null;
+  /** Its first attempt has not ended yet. */
+  readonly isStarting: boolean;
+  readonly hasSpool: boolean;
+}

@@ -1,0 +1,90 @@
+/** `confirm: auto` below a site without a spool, and with a login that has no inbox. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { MINUTE, SECOND } from "../site.ts";
+import { run, runUntil } from "../virtual-time.ts";
+import { Chain } from "./chain.ts";
+
+for (const jetstream of ["", "domain: hub"]) {
+  test(`a restart of the site loses no backlog (${jetstream || "no domain"})`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue", jetstream, up: 9.6 });
+    chain.at("site").subscribe("t.>");
+    chain.publish(2000);
+    await run(5 * SECOND);
+    await chain.restart("site", SECOND);
+    chain.at("site").subscribe("t.>");
+    await chain.expectAllOnce();
+  });
+
+  for (const isKnown of [false, true])
+    for (const fault of ["frozen", "down"])
+      test(`the site's subscribers get each message at once while the hub is ${fault} (${jetstream || "no domain"}, known stream: ${isKnown})`, async (t) => {
+        const chain = await Chain.start(t, { site: "queue", jetstream });
+        chain.publish(Number(isKnown));
+        await chain.drain();
+        const local = chain.at("site").subscribe("t.>");
+        await run(SECOND);
+        chain.wan.pauseHub();
+        for (let round = 1; round <= 30; round++) {
+          chain.publish(200);
+          await run(200);
+          equal(local.count, 200 * round);
+          if (fault === "down" && round === 3) chain.cut();
+          await run(SECOND);
+        }
+        chain.wan.resumeHub();
+        await chain.expectAllOnce();
+        equal(local.repeats, 0);
+      });
+}
+
+test("a subject that only the site wants does not wait for a frozen or missing hub", async (t) => {
+  const chain = await Chain.start(t, { site: "queue" });
+  const local = chain.at("site").subscribe("u.>");
+  await run(SECOND);
+  for (const fault of [() => chain.wan.pauseHub(), () => chain.cut()]) {
+    fault();
+    chain.publish(10, ["u.a"]);
+    await run(SECOND);
+    deepEqual([local.count, chain.spoolOf("device")?.queue.count], [chain.published, 0]);
+  }
+});
+
+test("a subject without a stream leaves the spool when the site's hub has read it", async (t) => {
+  const chain = await Chain.start(t, { site: "queue", stream: null, up: 9.6 });
+  const seen = chain.at("hub").subscribe("u.>");
+  await run(5 * SECOND);
+  chain.publish(1000, ["u.a"]);
+  await run(3 * SECOND);
+  ok(seen.count > 0 && seen.count + (chain.spoolOf("device")?.queue.count ?? 0) >= 1000);
+  await chain.crash("site", SECOND);
+  await chain.drain();
+  equal(seen.count, 1000);
+});
+
+test("a full stream behind a site loses nothing", async (t) => {
+  const chain = await Chain.start(t, { site: "queue", stream: { max_msgs: 10, discard: "new" } });
+  chain.publish(100);
+  await run(MINUTE);
+  await chain.configure("UPDATE");
+  await chain.expectAllOnce();
+});
+
+for (const more of ["", 'server_metadata { "frond.confine": "t.*.>" }'])
+  for (const spool of ["", "confirm: stream", "batch: true"])
+    test(`a login without an inbox gets a stream's answers, and nothing else (${more} ${spool})`, async (t) => {
+      const hub = `${more}\nauthorization { users: [{ user: app, password: p },
+        { user: edge, password: p, permissions { publish: ["t.>"], subscribe: ["commands.>"] } }] }`;
+      const stream = { max_msgs: 10, discard: "new" };
+      const chain = await Chain.start(t, { hub, login: "edge:p", spool, stream });
+      const link = () => chain.servers.get("device")?.remotes.all[0]?.link;
+      chain.publish(100);
+      await run(MINUTE);
+      equal(chain.spoolOf("device")?.queue.count, 90);
+      await chain.configure("UPDATE");
+      await chain.expectAllOnce();
+      const received = link()?.inMsgs;
+      chain.at("hub").publish("t.other", "", "_INBOX-.~0123456789.1");
+      chain.at("hub").publish("_INBOX-.~0123456789.1", "");
+      equal(await runUntil(() => link()?.inMsgs !== received, 5 * SECOND), false);
+    });
