@@ -10,12 +10,10 @@ import {
   latin1Bytes,
   latin1ToUtf8,
   type Link,
-  type MemoryShare,
   type Message,
   type Millis,
   type Procedure,
   sha256,
-  type Timer,
   waitFor,
 } from "../core/index.ts";
 import { Fifo } from "./fifo.ts";
@@ -23,16 +21,17 @@ import type { Context } from "./host.ts";
 import { Publisher, textRange } from "./messages/publisher.ts";
 import { ResponseTopics } from "./messages/responses.ts";
 import { Wills } from "./messages/wills.ts";
-import { NEVER } from "./packets/connect.ts";
+import { SessionExpiry } from "./session-expiry.ts";
 import type { Session } from "./session/session.ts";
 import { BrokerStatus } from "./status.ts";
 import { CONSUMER_NOT_FOUND } from "./store/feed.ts";
 import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
-import { ITEM_BYTES, MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
+import { MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
 import { UnsavedMessages } from "./store/unsaved.ts";
 import { upgradeRetained } from "./takeover/retained-stream.ts";
 import { adoptSession } from "./takeover/sessions.ts";
+import { Turns } from "./turns.ts";
 
 const RESYNC_RETRY: Millis = 1000;
 const IDLE_POLL: Millis = 100;
@@ -62,11 +61,8 @@ export class AccountBroker implements Waiter {
   readonly unsaved: UnsavedMessages;
   /** All by session key. */
   readonly holders = new Map<string, Holder>();
-  readonly #turns = new Map<string, (() => void)[]>();
-  readonly #expiries = new Map<string, Timer>();
-  readonly #expiryMemory: MemoryShare;
-  /** Marks this server's takeover notices. */
-  readonly #name: string;
+  readonly turns = new Turns<string>();
+  readonly expiry: SessionExpiry;
   #responses: ResponseTopics | null = null;
   #opening: ((error: unknown) => void)[] | null = null;
   #isDeleted = false;
@@ -79,13 +75,12 @@ export class AccountBroker implements Waiter {
   constructor(context: Context, account: Account) {
     this.context = context;
     this.store = new Store(context, account);
-    this.#expiryMemory = this.store.memoryShare();
+    this.expiry = new SessionExpiry(this);
     this.retained = new RetainedMessages(this.store);
     this.publisher = new Publisher(context, account, this.store, this.retained);
     this.status = new BrokerStatus(this);
     this.wills = new Wills(this.store, this.publisher, this);
     this.unsaved = new UnsavedMessages(this);
-    this.#name = context.randomName();
     this.store.keepListening("$MQTT.takeover", (source, m) => this.#noticed(source, m));
   }
 
@@ -95,7 +90,7 @@ export class AccountBroker implements Waiter {
 
   /** Whether no request is open, and no connect or disconnect is in progress. */
   get isIdle(): boolean {
-    return this.store.isIdle && this.#turns.size === 0 && !this.unsaved.isWaiting;
+    return this.store.isIdle && this.turns.isIdle && !this.unsaved.isWaiting;
   }
 
   /** The account is the `Waiter` for writes that no client waits for. */
@@ -162,20 +157,6 @@ export class AccountBroker implements Waiter {
     this.store.suspend();
   }
 
-  /** Runs a procedure after the earlier ones for the same session. */
-  *inTurn(key: string, procedure: Procedure): Procedure {
-    const waiting = this.#turns.get(key);
-    if (waiting === undefined) this.#turns.set(key, []);
-    else yield (resume) => waiting.push(resume);
-    try {
-      yield* procedure;
-    } finally {
-      const next = this.#turns.get(key)?.shift();
-      if (next === undefined) this.#turns.delete(key);
-      else next();
-    }
-  }
-
   /** Gives the identifier to a connection, and closes the one that held it. */
   claim(key: string, holder: Holder): void {
     this.holders.get(key)?.takenOver(false);
@@ -199,12 +180,12 @@ export class AccountBroker implements Waiter {
   *load(clientId: Latin1, key: string, cleanStart: boolean): Procedure<SessionRecord | null> {
     const { store } = this;
     yield* this.open();
-    store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${this.#name}`));
+    store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${store.writer.run}`));
     if (store.isTakenOver) yield* adoptSession(store, clientId, key, cleanStart);
     const stored = yield* this.#loadSession(key);
     const record = stored === null ? null : parseRecord(stored.payload);
     const continues =
-      record !== null && !cleanStart && !this.#hasExpired(key, record, stored?.seq ?? 0);
+      record !== null && !cleanStart && !this.expiry.hasExpired(key, record, stored?.seq ?? 0);
     // A delayed will is due when its session ends, and is void if the session continues.
     if (!continues) {
       this.wills.publishNow(key);
@@ -217,8 +198,8 @@ export class AccountBroker implements Waiter {
       return null;
     }
     if (record.store === store.identity) return record;
-    const filters = record.filters.map((filter) => ({ ...filter, since: 0 }));
-    return { ...record, ...NO_PROGRESS, released: record.released, filters };
+    const filters = record.filters.map((filter) => ({ ...filter, since: 0, backlogs: [] }));
+    return { ...record, ...NO_PROGRESS, released: record.released, filters, ended: [] };
   }
 
   /** Deletes a session's consumer, and its record and held messages if it `isStored`. */
@@ -230,24 +211,6 @@ export class AccountBroker implements Waiter {
     const subject = latin1ToUtf8((store.sessionPrefix + key) as Latin1);
     for (const filter of [`${subject}.*`, subject])
       yield* store.call(`STREAM.PURGE.${SESSIONS.name}`, { filter });
-  }
-
-  /**
-   * Erases a disconnected session when it expires, unless it has connected elsewhere meanwhile. If
-   * the timer does not fit, the record and the consumer expire in the store, as after a restart.
-   */
-  expireLater({ key, expiry, consumer }: Session, recordSeq: number): void {
-    this.#cancelExpiry(key);
-    if (expiry === NEVER || !this.#expiryMemory.admits(ITEM_BYTES)) return;
-    this.#expiryMemory.charge(ITEM_BYTES);
-    const { engine, port } = this.context;
-    const timer = port.timer(() => {
-      this.#cancelExpiry(key);
-      const expire = this.#expire(key, consumer, recordSeq);
-      port.start(this.inTurn(key, expire), (error) => this.store.warn(error));
-    });
-    timer.set(engine.now + expiry * 1000);
-    this.#expiries.set(key, timer);
   }
 
   /** Catches up with a store behind a link that was down, and tries until that succeeds. */
@@ -282,29 +245,12 @@ export class AccountBroker implements Waiter {
     }
     yield* upgradeRetained(this.store, retainedStream);
     yield* this.retained.follow();
-  }
-
-  *#expire(key: string, consumer: string, recordSeq: number): Procedure {
-    const stored = yield* this.store.load(SESSIONS, this.store.sessionPrefix + key);
-    // The stream may already have removed the record by its TTL.
-    if (stored === null || stored.seq === recordSeq) yield* this.erase(key, consumer, true);
-  }
-
-  #hasExpired(key: string, { expiry, closed }: SessionRecord, seq: number): boolean {
-    if (expiry === 0 || expiry === NEVER) return expiry === 0;
-    // A running timer does not depend on the date, wherever the store is.
-    if (closed === null || this.#expiries.has(key)) return false;
-    return this.store.deadlineOf(SESSIONS, seq, closed + expiry * 1000) <= this.context.engine.now;
+    this.expiry.searchOnce();
   }
 
   #cancelTimers(key: string): void {
     this.wills.cancel(key);
-    this.#cancelExpiry(key);
-  }
-
-  #cancelExpiry(key: string): void {
-    this.#expiries.get(key)?.cancel();
-    if (this.#expiries.delete(key)) this.#expiryMemory.release(ITEM_BYTES);
+    this.expiry.cancel(key);
   }
 
   /** Another server that uses the same store has a new connection for a session. */
@@ -312,7 +258,7 @@ export class AccountBroker implements Waiter {
     if (source?.kind.isServer !== true) return 1;
     const text = latin1(m.bytes, m.payloadStart + m.headerLength, m.payloadStart + m.size);
     const [identity, key = "", name] = text.split(" ");
-    if (identity !== this.store.identity || name === this.#name) return 1;
+    if (identity !== this.store.identity || name === this.store.writer.run) return 1;
     this.#cancelTimers(key);
     this.publisher.localQueues.discard(key);
     const holder = this.holders.get(key);

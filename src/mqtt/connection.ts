@@ -204,7 +204,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     const mayHaveConsumer = session.close();
     if (will !== null) account.wills.publishAfter(delay, session.key, this.link, will);
     if (this.#hasMoved && session.isStored) return;
-    const end = account.inTurn(this.#key, this.#end(account, session, mayHaveConsumer));
+    const end = account.turns.run(this.#key, this.#end(account, session, mayHaveConsumer));
     this.#host.port.start(end, (error) => account.store.warn(error));
   }
 
@@ -286,7 +286,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     account.claim(this.#key, this);
     // The disconnect of the connection that was taken over gets its turn first.
     yield (resume) => resume();
-    yield* account.inTurn(this.#key, this.#openSession(account, connect));
+    yield* account.turns.run(this.#key, this.#openSession(account, connect));
   }
 
   *#openSession(account: AccountBroker, connect: Connect): Procedure {
@@ -296,9 +296,13 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     // Subscribers must get the will of an earlier connection before this one's first message.
     yield* account.awaitWrites();
     const session = new Session(account.store, this, this.#key, connect.sessionExpiry, earlier);
-    if (session.isStored && isOpen(link))
-      yield* session.isPresent ? session.saveProgress() : session.save();
     if (!isOpen(link)) return;
+    if (session.isStored) yield* session.isPresent ? session.saveProgress() : session.save();
+    if (!isOpen(link)) {
+      // The record now says that the client is connected.
+      if (session.isStored && !this.#hasMoved) yield* this.#end(account, session, session.close());
+      return;
+    }
     this.session = session;
     this.#connect = null;
     if (connect.keepAlive > 0) this.#watchKeepAlive(connect.keepAlive * KEEP_ALIVE_MILLIS);
@@ -489,7 +493,8 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
       );
       return;
     }
-    account.expireLater(session, yield* session.save(Math.floor(world.date(now))));
-    if (this.#hasNewExpiry) yield* session.updateLifetime();
+    const closed = Math.floor(world.date(now));
+    yield* account.expiry.begin(session.key, session, now, session.save(closed));
+    yield* session.updateAfterDisconnect(closed, this.#hasNewExpiry);
   }
 }

@@ -51,12 +51,14 @@ export interface ConsumerPosition {
   next(seq: number): Task<number>;
 }
 
-/** Direct access to this server's `$MQTT_msgs`, to continue the sessions of a nats-server. */
+/** Direct access to this server's MQTT streams, for what the API cannot do. */
 export interface LocalMessages {
   readonly lastSeq: number;
   positionOf(consumer: string): ConsumerPosition | null;
   /** Creates a consumer that begins at `start`, whatever its deliver policy, unless it exists. */
   createConsumer(config: object, start: number, done: (error: Error | null) => void): void;
+  /** The subjects of the session records that have a finite expiry and no time of disconnect. */
+  openSessions(): Task<string[]>;
   /** Makes the session records survive a power cut. */
   syncSessions(done: (error: Error | null) => void): void;
 }

@@ -1,4 +1,4 @@
-/** Lets the MQTT broker replace the consumers of a nats-server session. The API cannot do that. */
+/** What the MQTT broker needs beyond the API, such as replacing the consumers of a nats-server session. */
 import type { Task } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { decode } from "../base/codec.ts";
@@ -6,7 +6,7 @@ import { ApiError } from "../base/errors.ts";
 import type { Work } from "../base/worker.ts";
 import { CONSUMER_CONFIG, createSuccessor, findConsumer } from "../consumer/index.ts";
 import { findMessage } from "../store/index.ts";
-import { afterSessionsAreSynced } from "../stream/mqtt-sessions.ts";
+import { afterSessionsAreSynced, openSessions } from "../stream/mqtt-sessions.ts";
 import type { Stream } from "../stream/stream.ts";
 
 interface Position {
@@ -58,6 +58,10 @@ export class MqttMessages {
       }
     }
     stream.host.defer(() => stream.worker.start(create()));
+  }
+
+  openSessions(): Task<string[]> {
+    return openSessions(this.#stream);
   }
 
   syncSessions(done: Completion): void {

@@ -2,7 +2,7 @@
  * Keeps MQTT's session records consistent with its messages and consumers in a power cut. It is part of
  * JetStream, because the broker that writes the records may be a leaf node of this server.
  */
-import { json } from "../../core/index.ts";
+import { effort, json, type Task } from "../../core/index.ts";
 import { type Completion, textOf } from "../../storage/index.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import type { Stream } from "./stream.ts";
@@ -16,6 +16,10 @@ const POSITIONS = json.record("session", {
   filters: json.listOf(json.record("filter", { since: json.int })),
   copies: json.listOf(json.listOf(json.int)),
 });
+
+const LIFETIME = json.record("session", { expiry: json.int, closed: json.int });
+/** The expiry of a session that never ends. */
+const NEVER = 0xffffffff;
 
 /** The store of the sessions that read this stream, if any. */
 const sessionsOf = ({ name, account }: Stream): MessageStore | undefined =>
@@ -37,12 +41,32 @@ export function skipSequencesOfSessions(stream: Stream): void {
   if (sessions === undefined) return;
   const { store } = stream;
   const limit = store.lastSeq + MAX_LOST_MESSAGES;
-  const record = new MessageView({ isTransient: true });
-  for (let seq = sessions.nextSeq(null, 0); seq !== 0; seq = sessions.nextSeq(null, seq + 1)) {
-    if (!sessions.load(seq, record) || isHeldMessage(record)) continue;
+  for (const record of recordsOf(sessions)) {
     for (const position of positionsIn(textOf(record.payload())))
       if (position < limit) store.skipTo(position);
   }
+}
+
+/** The subjects of the records that have a finite expiry and no time of disconnect. */
+export function* openSessions(stream: Stream): Task<string[]> {
+  const sessions = sessionsOf(stream);
+  const subjects = [];
+  for (const record of sessions === undefined ? [] : recordsOf(sessions)) {
+    const read = json.readStruct(textOf(record.payload()), LIFETIME);
+    if (read.ok && read.value.expiry !== NEVER && read.value.closed === 0)
+      subjects.push(record.subject());
+    effort.steps += 64 + ((record.payloadEnd - record.payloadStart) >> 2);
+    yield;
+  }
+  return subjects;
+}
+
+/** Each view is valid until the next one. */
+function* recordsOf(sessions: MessageStore): Generator<MessageView> {
+  const record = new MessageView({ isTransient: true });
+  const { lastSeq } = sessions;
+  for (let seq = 0; (seq = sessions.nextSeq(null, seq + 1)) !== 0 && seq <= lastSeq;)
+    if (sessions.load(seq, record) && !isHeldMessage(record)) yield record;
 }
 
 /** Its subject ends with a packet identifier, and its payload is a client's. */

@@ -53,10 +53,13 @@ export function propertyLines({ numbers, texts, user }: Properties, now: number)
   const add = (name: string, value: string | number | undefined): void => {
     if (value !== undefined) lines += `Nmqtt-${name}:${encodeValue(String(value))}\r\n`;
   };
-  const expiry = numbers.get(PROPERTY.messageExpiry);
+  const expiry = numbers.get(PROPERTY.messageExpiry) ?? 0;
   add("Payload-Format", numbers.get(PROPERTY.payloadFormat));
-  add("Expires", expiry === undefined ? undefined : Math.floor(now) + expiry * 1000);
-  add("Expires-In", expiry === undefined ? undefined : expiry * 1000);
+  // As in Mosquitto, an interval of 0 means that the message does not expire.
+  if (expiry > 0) {
+    add("Expires", Math.floor(now) + expiry * 1000);
+    add("Expires-In", expiry * 1000);
+  }
   add("Content-Type", texts.get(PROPERTY.contentType));
   add("Response-Topic", texts.get(PROPERTY.responseTopic));
   add("Correlation-Data", texts.get(PROPERTY.correlation));

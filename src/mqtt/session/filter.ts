@@ -4,6 +4,7 @@ import {
   isValidInterest,
   type Latin1,
   latin1Bytes,
+  latin1ToUtf8,
   type Link,
   matchesBytes,
   MAX_HASHED,
@@ -12,6 +13,7 @@ import {
 } from "../../core/index.ts";
 import { type ParsedFilter, subjectsOf } from "../messages/topic.ts";
 import { REASON } from "../packets/codes.ts";
+import type { Backlog, SessionRecord, StoredFilter } from "../store/session-record.ts";
 import { MESSAGES } from "../store/store.ts";
 
 /** The bits of the subscription options, beside the QoS. */
@@ -20,7 +22,9 @@ export const RETAIN_AS_PUBLISHED = 8;
 export const retainHandling = (options: number): number => (options >> 4) & 3;
 
 const DOLLAR = 36;
-const NO_CONSUMERS: readonly string[] = [];
+const NONE: readonly never[] = [];
+/** A further backlog extends the last one, which may repeat messages but loses none. */
+const MAX_BACKLOGS = 8;
 
 export class Filter {
   readonly text: Latin1;
@@ -36,7 +40,9 @@ export class Filter {
   /** What it counts towards the limit of a session's stored filters. */
   storedSize = 0;
   /** For a shared subscription: the consumers that may have messages for this member. */
-  consumers: readonly string[] = NO_CONSUMERS;
+  consumers: readonly string[] = NONE;
+  /** In the order of their sequences. A removed filter stays in its session while it has one. */
+  backlogs: readonly Backlog[] = NONE;
   isRemoved = false;
   subs: readonly Subscription[] = [];
   #patterns: readonly Uint8Array[] | null = null;
@@ -50,6 +56,35 @@ export class Filter {
 
   get qos(): number {
     return this.options & 3;
+  }
+
+  get readsStore(): boolean {
+    return (this.qos > 0 && !this.isRemoved) || this.backlogs.length > 0;
+  }
+
+  /** Call this before the filter is lowered to QoS 0. It keeps the stored messages up to `until`. */
+  keepBacklog(until: number, numbered = until): void {
+    const { backlogs, since, qos } = this;
+    const first = backlogs[MAX_BACKLOGS - 1]?.[0] ?? since;
+    if (qos > 0 && numbered > since)
+      this.backlogs = [...backlogs.slice(0, MAX_BACKLOGS - 1), [first, until, numbered, qos]];
+  }
+
+  /** Ends the backlogs at these sequences. */
+  limitBacklogs(until: number, numbered = until): void {
+    this.backlogs = this.backlogs.map((one) => [
+      one[0],
+      Math.min(one[1], until),
+      Math.min(one[2], numbered),
+      one[3],
+    ]);
+  }
+
+  /** HOT PATH. The QoS for a stored message, 0 if it only takes a copy's number, or -1 if it is not for this filter. */
+  storedQos(seq: number): number {
+    for (const [since, until, numbered, qos] of this.backlogs)
+      if (seq > since && seq <= numbered) return seq <= until ? qos : 0;
+    return seq > this.since && this.qos > 0 && !this.isRemoved ? this.qos : -1;
   }
 
   /** Subscribes the link. Returns 0, or the reason code of the refusal. */
@@ -85,14 +120,33 @@ export class Filter {
     for (const sub of this.subs) engine.removeSubscription(sub);
   }
 
-  /** HOT PATH. The open subscription that matches a subject, or null. */
-  match(bytes: Uint8Array, start: number, end: number): Subscription | null {
+  /** HOT PATH. The subscription that matches a subject, or null. Only `mayBeClosed` finds one of a removed filter. */
+  match(bytes: Uint8Array, start: number, end: number, mayBeClosed = false): Subscription | null {
     if (this.skipsDollar && bytes[start] === DOLLAR) return null;
     const patterns = (this.#patterns ??= this.subs.map(({ subject }) => latin1Bytes(subject)));
     for (let i = 0; i < patterns.length; i++) {
       const sub = this.subs[i] as Subscription;
-      if (!sub.closed && matchesBytes(patterns[i] as Uint8Array, bytes, start, end)) return sub;
+      if ((mayBeClosed || !sub.closed) && matchesBytes(patterns[i] as Uint8Array, bytes, start, end)) return sub;
     }
     return null;
   }
+}
+
+/** The members of a session's record that hold its filters. */
+export function storedForm(all: Iterable<Filter>): Pick<SessionRecord, "filters" | "ended"> {
+  const filters: StoredFilter[] = [];
+  const ended: (StoredFilter & { at: number })[] = [];
+  for (const { text, options, id, since, consumers, backlogs, isRemoved } of all) {
+    const stored = {
+      filter: latin1ToUtf8(text),
+      options,
+      id,
+      since,
+      ...(consumers.length > 0 && { consumers }),
+      ...(backlogs.length > 0 && { backlogs }),
+    };
+    if (isRemoved) ended.push({ ...stored, at: filters.length + ended.length });
+    else filters.push(stored);
+  }
+  return { filters, ended: ended.length > 0 ? ended : undefined };
 }

@@ -26,7 +26,7 @@ export class StoredFilters {
 
   static *of(filters: Iterable<Filter>): Task<StoredFilters> {
     const all = yield* gather(filters, (one) =>
-      one.qos > 0 && one.queue === "" ? one : undefined,
+      one.readsStore && one.queue === "" ? one : undefined,
     );
     // The copy has no spare capacity.
     if (all.length <= FEW) return new StoredFilters(all.slice(), null);

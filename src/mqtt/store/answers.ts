@@ -13,6 +13,7 @@ const ANSWER = struct("ApiResponse", {
     allow_msg_ttl: bool,
     subjects: listOf(string),
     max_ack_pending: int,
+    inactive_threshold: int,
     metadata: json.mapOf(string),
   }),
   state: struct("StreamState", { last_seq: uint64, messages: uint64 }),

@@ -28,7 +28,6 @@ import { expiryIn, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
 import {
-  DISK_CHECK_INTERVAL,
   NANOS_PER_MILLI,
   NO_MEMORY,
   refuse,
@@ -39,6 +38,8 @@ import {
 import { type RetainedEntry, RetainedIndex, type RetainedMessage } from "./retained-index.ts";
 import { readRetained, retainedHeader } from "./retained-record.ts";
 
+/** How often a broker that reads the retained messages checks whether a failed write holds them back. */
+const DISK_CHECK_INTERVAL = 100;
 /** A record that clears a topic is kept this long, so that all servers see it. */
 const MARKER_LIFETIME: Millis = 60_000;
 const FOLLOWER_LIFETIME: Millis = 300_000;

@@ -2,6 +2,7 @@
  * An account's connection to the JetStream that holds its MQTT state. It uses the ordinary API, so
  * that JetStream may be this server's, or a Frond's or nats-server's behind a link.
  */
+import { Turns } from "../turns.ts";
 import { type Answer, answerOf } from "./answers.ts";
 import { StoreError, StoreFull } from "../errors.ts";
 import {
@@ -55,8 +56,6 @@ const NO_MESSAGE = 10037;
 const WRONG_LAST_SEQUENCE = 10071;
 /** How often a request is repeated while nothing subscribes to the API, as when a link is down. */
 const RETRY_INTERVAL: Millis = 200;
-/** JetStream does not answer a write that its disk has refused, so the disk's state is polled. */
-export const DISK_CHECK_INTERVAL: Millis = 100;
 /** The memory for unanswered writes that an account has even while the budget is exceeded. */
 const MIN_REQUEST_BYTES = 2 * 1024 * 1024;
 const MAX_POLL_INTERVAL: Millis = 50;
@@ -119,6 +118,10 @@ export class Store {
   readonly origin: Origin;
   readonly location: StoreLocation;
   readonly rules: LinkRules;
+  /** Orders the changes of each session's filters. */
+  readonly filterChanges = new Turns<object>();
+  /** Names this broker in the session records that it writes. See `SessionRecord`. */
+  readonly writer: { readonly server: string; readonly run: string };
   /** Tells this store from others, and from an earlier one whose sequences no longer apply. */
   identity = "";
   /** The subjects of session records. They keep the domain that the stream was created in. */
@@ -150,9 +153,10 @@ export class Store {
     this.#requestMemory = this.memoryShare(MIN_REQUEST_BYTES);
     this.rules = new LinkRules(host, account);
     const { isLocal, domain } = this.location;
+    this.writer = { server: isLocal ? "" : this.rules.origin, run: context.randomName() };
     this.#api = isLocal || domain === "" ? "$JS.API." : `$JS.${utf8ToLatin1(domain)}.API.`;
     this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));
-    this.#inbox = `$MQTT.JSA.${context.randomName()}.R.`;
+    this.#inbox = `$MQTT.JSA.${this.writer.run}.R.`;
     this.#timer = context.port.timer(() => this.#expire(engine.now));
     this.keepListening(`${this.#inbox}*`, (source, m) =>
       source?.kind === KIND_CLIENT ? 1 : this.#receive(m),
@@ -483,7 +487,7 @@ export class Store {
     const deadline = engine.now + host.settings.jsApiTimeout;
     const id = (this.#lastId = (this.#lastId % 0x3fffffff) + 1);
     this.#requests.set(id, { waiter, deadline, stream, size });
-    if (this.#timer.at === 0) this.#timer.set(this.#nextCheck(deadline));
+    if (this.#timer.at === 0) this.#timer.set(deadline);
     waiter.expect();
     return id;
   }
@@ -510,20 +514,9 @@ export class Store {
     return 1;
   }
 
-  #nextCheck(deadline: Millis): Millis {
-    if (!this.location.isLocal) return deadline;
-    return Math.min(deadline, this.context.engine.now + DISK_CHECK_INTERVAL);
-  }
-
   #expire(now: Millis): void {
-    for (const stream of [MESSAGES, RETAINED, SESSIONS]) {
-      const failure = this.writeFailure(stream);
-      if (failure === null) continue;
-      for (const [id, request] of this.#requests)
-        if (request.stream === stream) this.#finish(id, request, failure, "");
-    }
     for (const [id, request] of this.#requests) {
-      if (request.deadline > now) return this.#timer.set(this.#nextCheck(request.deadline));
+      if (request.deadline > now) return this.#timer.set(request.deadline);
       this.isOpen = false;
       this.#finish(id, request, NO_ANSWER, "");
     }

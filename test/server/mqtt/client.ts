@@ -146,6 +146,10 @@ export class Client {
     return (await this.#next(type)).body;
   }
 
+  get hasMessage(): boolean {
+    return this.#packets.some(({ first }) => first >> 4 === PUBLISH);
+  }
+
   async message(): Promise<Received> {
     const { first, body } = await this.#next(PUBLISH);
     const qos = (first >> 1) & 3;
@@ -163,7 +167,7 @@ export class Client {
     const all: Received[] = [];
     for (let quiet = 0; quiet < 20; quiet++) {
       await new Promise(setImmediate);
-      while (this.#packets.some(({ first }) => first >> 4 === PUBLISH)) {
+      while (this.hasMessage) {
         const message = await this.message();
         if (acknowledge && message.qos === 1) this.ack(PUBACK, message.id);
         all.push(message);
