@@ -276,6 +276,12 @@ export function overlapping(levels: number): string[] {
   return overlapping(levels - 1).flatMap((filter) => [`${filter}/a`, `${filter}/+`]);
 }
 
+/** The number of messages in one of MQTT's streams. */
+export function storedIn(server: Server["inner"], stream: string): number | undefined {
+  const streams = server.jetstream.service?.view?.account("$G")?.streams() ?? [];
+  return [...streams].find(({ name }) => name === stream)?.messages;
+}
+
 export async function start(t: TestContext, options: StartOptions): Promise<Server> {
   const server = await startServer(options);
   t.after(() => server.stop());

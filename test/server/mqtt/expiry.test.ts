@@ -1,10 +1,12 @@
-/** MQTT 5 message expiry between servers whose clocks disagree. */
+/** MQTT 5 message expiry, also between servers whose clocks disagree, and session expiry after a crash. */
 import { deepEqual, equal, ok } from "node:assert/strict";
+import { cpSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Server } from "../../../src/server/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 import { until } from "../peers.ts";
-import { bytes, Client, hpub, natsClient, type Received, start, u32 } from "./client.ts";
+import { bytes, Client, hpub, natsClient, type Received, start, storedIn, u32 } from "./client.ts";
 
 const HUB = { mqtt: { port: -1 }, jetstream: { domain: "hub" }, leafnodes: { port: -1 } };
 const OWN_STORE = { mqtt: { port: -1 }, jetstream: { domain: "leaf" } };
@@ -13,6 +15,7 @@ const V5 = { v5: true };
 const DAY = 86_400_000;
 
 const expiry = (seconds: number): string => bytes(2) + u32(seconds);
+const session = (id: string, seconds: number) => ({ ...V5, id, resume: true, properties: bytes(0x11) + u32(seconds) });
 const secondsOf = ({ properties }: Received): number =>
   Buffer.from(properties, "latin1").readUInt32BE(1);
 
@@ -106,4 +109,43 @@ test("a message has its date beside its interval", async (t) => {
   await (await Client.connect(server, V5)).publish("t", "x", 1, false, expiry(600));
   const [, date] = /Nmqtt-Expires:(\d+)\r\nNmqtt-Expires-In:600000\r\n/.exec(await backend()) ?? [];
   ok(Math.abs(Number(date) - Date.now() - 600_000) < 300_000);
+});
+
+test("a message whose expiry interval is 0 is delivered, queued and retained", async (t) => {
+  const server = await start(t, { mqtt: { port: -1 } });
+  const [reader, away] = [await Client.connect(server), await Client.connect(server, session("away", 600))];
+  for (const client of [reader, away]) await client.subscribe("room/#", 1);
+  away.drop();
+  const will = { topic: "room/will", payload: "will", qos: 1, properties: expiry(0) };
+  const writer = await Client.connect(server, { ...V5, will });
+  await writer.publish("room/a", "live", 0, false, expiry(0));
+  await writer.publish("room/b", "stored", 1, true, expiry(0));
+  writer.drop();
+  const next = async (client: Client): Promise<string> => (await client.acknowledged()).payload;
+  deepEqual([await next(reader), await next(reader), await next(reader)], ["live", "stored", "will"]);
+  const back = await Client.connect(server, session("away", 600));
+  deepEqual([await next(back), await next(back)], ["stored", "will"]);
+  await reader.subscribe("room/b", 1);
+  equal(await next(reader), "stored");
+});
+
+test("a session that was connected during a crash expires, and its record is removed", async (t) => {
+  const [storeDir, copy] = [directory(), directory()];
+  const options = (dir: string) => ({ mqtt: { port: -1 }, jetstream: { storeDir: dir, domain: "hub" }, leafnodes: { port: -1 } });
+  const before = await start(t, options(storeDir));
+  const leaf = await start(t, { ...IN_HUB_STORE, leafnodes: { remotes: [{ url: before.leafUrl }] } });
+  await leaf.ready({ links: true });
+  await Client.connect(leaf, session("at the leaf", 1));
+  for (const login of [session("brief", 1), session("lasting", 3600)])
+    await (await Client.connect(before, login)).subscribe("valve", 1);
+  cpSync(storeDir, copy, { recursive: true, filter: (path) => !/lock|\.sock/.test(path) });
+  const after = await start(t, options(copy));
+  const controller = await Client.connect(after);
+  await until("the record is removed", () => storedIn(after.inner, "$MQTT_sess") === 2);
+  await controller.publish("valve", "open", 1);
+  const present = [];
+  for (const id of ["brief", "at the leaf"])
+    present.push((await Client.connect(after, session(id, 1))).isPresent);
+  deepEqual(present, [false, true]);
+  equal((await (await Client.connect(after, session("lasting", 3600))).message()).payload, "open");
 });

@@ -389,3 +389,43 @@ test("buffered SUBSCRIBE packets keep their own options, and are answered before
   ]);
   assert.ok(client.isClosed);
 });
+
+for (const retain of [false, true])
+  for (const qos of [1, 2])
+    test(`a reconnect repeats a ${retain ? "retained " : ""}message at QoS ${qos} that was open at an UNSUBSCRIBE`, async (t) => {
+      const server = await start(t, { mqtt: { port: -1 } });
+      const login = { id: "valve", resume: true };
+      const [publisher, client] = [await Client.connect(server), await Client.connect(server, login)];
+      const publish = async (payload: string, id: number): Promise<void> => {
+        await publisher.publish("t", payload, 2, retain);
+        publisher.ack(PUBREL, id);
+        await publisher.next(PUBCOMP);
+      };
+      if (retain) await publish("open", 1);
+      await client.subscribe("t", qos);
+      if (!retain) await publish("open", 1);
+      const first = await client.message();
+      await client.unsubscribe("t");
+      client.drop();
+      if (!retain) await publish("later", 2);
+      const back = await Client.connect(server, login);
+      assert.deepEqual(await back.message(), { ...first, dup: true });
+      assert.deepEqual(await back.payloads(), []);
+    });
+
+test("messages that are published while a filter is lowered to QoS 0 arrive once", async (t) => {
+  const server = await start(t, { mqtt: { port: -1 } });
+  const [publisher, client] = [await Client.connect(server), await Client.connect(server)];
+  await client.subscribe("t", 1);
+  const sent = Array.from({ length: 60 }, (_, i) => String(i));
+  const published = [];
+  for (const payload of sent) {
+    published.push(publisher.publish("t", payload, 1));
+    if (payload === "30") published.push(client.subscribe("t", 0));
+    await new Promise(setImmediate);
+  }
+  await Promise.all(published);
+  const got = [];
+  while (got.length < sent.length) got.push((await client.acknowledged()).payload);
+  assert.deepEqual([...got, ...(await client.payloads())], sent);
+});

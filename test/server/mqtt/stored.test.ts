@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { consumersOf, parseRecord } from "../../../src/mqtt/store/session-record.ts";
+import { consumersOf, filtersOf, parseRecord } from "../../../src/mqtt/store/session-record.ts";
 import { slowTest } from "../../support/slow.ts";
 import { dialPlain } from "../peers.ts";
 import { start, bytes, Client, connectPacket, PUBCOMP, PUBREL, u16 } from "./client.ts";
@@ -53,6 +53,23 @@ test("a session and a held message of format version 1 are restored", async (t) 
   client.ack(PUBREL, 5);
   const { topic, payload, properties } = await client.message();
   assert.deepEqual([topic, payload, properties], ["cmd/a", "held", bytes(0x0b, 3)]);
+});
+
+test("a record of format version 1 may have backlogs and ended filters", async (t) => {
+  const filter = { options: 0, id: 0, since: 0, backlogs: [[0, 5, 6, 1]] };
+  const record = {
+    ...JSON.parse(RECORD),
+    filters: [{ ...filter, filter: "lowered" }],
+    ended: [{ ...filter, filter: "removed", at: 0 }],
+    server: "",
+    run: "EARLIER",
+  };
+  const text = JSON.stringify(record);
+  assert.deepEqual(filtersOf(parseRecord(Buffer.from(text))), [...record.ended, ...record.filters]);
+  const login = { id: "pump", v5: true, resume: true };
+  const client = await Client.connect(await withRecord(t, text), login);
+  const codes = [await client.unsubscribe("lowered"), await client.unsubscribe("removed")];
+  assert.deepEqual(codes.map((body) => body.charCodeAt(3)), [0, 0x11]);
 });
 
 test("a session record with the consumers of a shared subscription is restored", async (t) => {
