@@ -103,7 +103,7 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     const { folder } = this.place;
     const change = { folder, name, meta, journalSeq, snapshot, startAhead: this.startAhead ?? 0 };
     const synced: Completion = (error) => {
-      if (meta === this.meta) this.isConfigSynced = error === null;
+      this.isConfigSynced ||= error === null && meta === this.meta;
       done(error);
     };
     const { consumerChanges, syncInterval } = this.context;

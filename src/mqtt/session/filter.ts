@@ -126,7 +126,11 @@ export class Filter {
     const patterns = (this.#patterns ??= this.subs.map(({ subject }) => latin1Bytes(subject)));
     for (let i = 0; i < patterns.length; i++) {
       const sub = this.subs[i] as Subscription;
-      if ((mayBeClosed || !sub.closed) && matchesBytes(patterns[i] as Uint8Array, bytes, start, end)) return sub;
+      if (
+        (mayBeClosed || !sub.closed) &&
+        matchesBytes(patterns[i] as Uint8Array, bytes, start, end)
+      )
+        return sub;
     }
     return null;
   }

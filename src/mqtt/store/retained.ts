@@ -27,14 +27,7 @@ import { Range } from "../messages/frames.ts";
 import { expiryIn, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
-import {
-  NANOS_PER_MILLI,
-  NO_MEMORY,
-  refuse,
-  RETAINED,
-  type Store,
-  type Waiter,
-} from "./store.ts";
+import { NANOS_PER_MILLI, NO_MEMORY, refuse, RETAINED, type Store, type Waiter } from "./store.ts";
 import { type RetainedEntry, RetainedIndex, type RetainedMessage } from "./retained-index.ts";
 import { readRetained, retainedHeader } from "./retained-record.ts";
 

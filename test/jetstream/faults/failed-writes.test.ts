@@ -109,8 +109,8 @@ for (const [how, options] of Object.entries(SETTINGS)) {
     const put = (changes: Loose): Loose =>
       h.api("CONSUMER.CREATE.S.C", { stream_name: "S", config: { ...config, ...changes } });
     h.disk.isReadOnly = true;
-    equal(put({}).error, undefined, "a repeated request changes nothing, and needs no write");
     match(errorOf(h.api("CONSUMER.RESET.S.C", { seq: 2 })), IN_FORCE);
+    equal(put({}).error, undefined, "a repeated request changes nothing, and needs no write");
     match(errorOf(put({ description: "new" })), IN_FORCE);
     match(errorOf(put({ description: "new" })), IN_FORCE);
     match(errorOf(h.api("CONSUMER.PAUSE.S.C", { pause_until: "2099-01-01T00:00:00Z" })), IN_FORCE);

@@ -15,7 +15,12 @@ const V5 = { v5: true };
 const DAY = 86_400_000;
 
 const expiry = (seconds: number): string => bytes(2) + u32(seconds);
-const session = (id: string, seconds: number) => ({ ...V5, id, resume: true, properties: bytes(0x11) + u32(seconds) });
+const session = (id: string, seconds: number) => ({
+  ...V5,
+  id,
+  resume: true,
+  properties: bytes(0x11) + u32(seconds),
+});
 const secondsOf = ({ properties }: Received): number =>
   Buffer.from(properties, "latin1").readUInt32BE(1);
 
@@ -113,7 +118,10 @@ test("a message has its date beside its interval", async (t) => {
 
 test("a message whose expiry interval is 0 is delivered, queued and retained", async (t) => {
   const server = await start(t, { mqtt: { port: -1 } });
-  const [reader, away] = [await Client.connect(server), await Client.connect(server, session("away", 600))];
+  const [reader, away] = [
+    await Client.connect(server),
+    await Client.connect(server, session("away", 600)),
+  ];
   for (const client of [reader, away]) await client.subscribe("room/#", 1);
   away.drop();
   const will = { topic: "room/will", payload: "will", qos: 1, properties: expiry(0) };
@@ -122,7 +130,10 @@ test("a message whose expiry interval is 0 is delivered, queued and retained", a
   await writer.publish("room/b", "stored", 1, true, expiry(0));
   writer.drop();
   const next = async (client: Client): Promise<string> => (await client.acknowledged()).payload;
-  deepEqual([await next(reader), await next(reader), await next(reader)], ["live", "stored", "will"]);
+  deepEqual(
+    [await next(reader), await next(reader), await next(reader)],
+    ["live", "stored", "will"],
+  );
   const back = await Client.connect(server, session("away", 600));
   deepEqual([await next(back), await next(back)], ["stored", "will"]);
   await reader.subscribe("room/b", 1);
@@ -131,9 +142,16 @@ test("a message whose expiry interval is 0 is delivered, queued and retained", a
 
 test("a session that was connected during a crash expires, and its record is removed", async (t) => {
   const [storeDir, copy] = [directory(), directory()];
-  const options = (dir: string) => ({ mqtt: { port: -1 }, jetstream: { storeDir: dir, domain: "hub" }, leafnodes: { port: -1 } });
+  const options = (dir: string) => ({
+    mqtt: { port: -1 },
+    jetstream: { storeDir: dir, domain: "hub" },
+    leafnodes: { port: -1 },
+  });
   const before = await start(t, options(storeDir));
-  const leaf = await start(t, { ...IN_HUB_STORE, leafnodes: { remotes: [{ url: before.leafUrl }] } });
+  const leaf = await start(t, {
+    ...IN_HUB_STORE,
+    leafnodes: { remotes: [{ url: before.leafUrl }] },
+  });
   await leaf.ready({ links: true });
   await Client.connect(leaf, session("at the leaf", 1));
   for (const login of [session("brief", 1), session("lasting", 3600)])

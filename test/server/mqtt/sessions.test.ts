@@ -395,7 +395,10 @@ for (const retain of [false, true])
     test(`a reconnect repeats a ${retain ? "retained " : ""}message at QoS ${qos} that was open at an UNSUBSCRIBE`, async (t) => {
       const server = await start(t, { mqtt: { port: -1 } });
       const login = { id: "valve", resume: true };
-      const [publisher, client] = [await Client.connect(server), await Client.connect(server, login)];
+      const [publisher, client] = [
+        await Client.connect(server),
+        await Client.connect(server, login),
+      ];
       const publish = async (payload: string, id: number): Promise<void> => {
         await publisher.publish("t", payload, 2, retain);
         publisher.ack(PUBREL, id);

@@ -69,7 +69,10 @@ test("a record of format version 1 may have backlogs and ended filters", async (
   const login = { id: "pump", v5: true, resume: true };
   const client = await Client.connect(await withRecord(t, text), login);
   const codes = [await client.unsubscribe("lowered"), await client.unsubscribe("removed")];
-  assert.deepEqual(codes.map((body) => body.charCodeAt(3)), [0, 0x11]);
+  assert.deepEqual(
+    codes.map((body) => body.charCodeAt(3)),
+    [0, 0x11],
+  );
 });
 
 test("a session record with the consumers of a shared subscription is restored", async (t) => {
