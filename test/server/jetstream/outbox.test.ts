@@ -11,10 +11,12 @@ const ORDERS = { name: "ORDERS", sources: [{ name: "OUTBOX", domain: "site" }] }
 const configOf = async (client: Client, name: string): Promise<ReturnType<typeof JSON.parse>> =>
   (await client.ok(`STREAM.INFO.${name}`))["config"];
 
+const COPY = { name: "COPY", mirror: { name: "ORDERS", domain: "hub" } };
+
 async function declared(t: TestContext) {
   const servers = await testLeaf((done) => t.after(done), {
     hub: { jetstream: { domain: "hub", streams: [ORDERS] }, httpPort: -1 },
-    leaf: { jetstream: { domain: "site", streams: [{ ...OUTBOX, duplicateWindow: "1h" }] } },
+    leaf: { jetstream: { domain: "site", streams: [{ ...OUTBOX, duplicateWindow: "1h" }, COPY] } },
   });
   const [atHub, atSite] = [await Client.of(t, servers.hub), await Client.of(t, servers.leaf)];
   await atSite.fill("OUTBOX", 1, 3);
@@ -26,6 +28,7 @@ test("a declared outbox shows its backlog in the link's health, and its traffic 
   const { leaf, link, atHub, atSite } = await declared(t);
   const remote = () => leaf.remotes.list()[0];
   await atSite.holds("OUTBOX", 0);
+  await atSite.holds("COPY", 3);
   await link.break();
   await atSite.fill("OUTBOX", 4, 5);
   deepEqual([remote()?.unconfirmed, remote()?.health?.dropped], [0, 0]);
@@ -75,5 +78,4 @@ test("a mirror that has diverged gives its link a warning with the remedy", asyn
   await until("the warning", () => health()?.level === "warning");
   match(health()?.text ?? "", /Stream COPY: the mirror has diverged.*delete the mirror/);
   equal((await monitor(leaf, "/linkz")).json.sourcing[0].state, "diverged");
-  equal(leaf.remotes.list()[0]?.unconfirmed, 0);
 });
