@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { memory } from "../lib/processes.mjs";
-import { rate } from "./row.mjs";
+import { rate, SAME_INTERVAL } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -15,6 +15,8 @@ import { rate } from "./row.mjs";
 
 const MILLION = 1_000_000;
 const QUICK_MESSAGES = 2000;
+/** A few seconds of work if each message has its own sync. */
+const SYNCED_MESSAGES = 5000;
 const SETTLE_MS = 3000;
 const MAX_MEGABYTES_PER_MILLION = 30;
 
@@ -22,10 +24,10 @@ const MAX_MEGABYTES_PER_MILLION = 30;
  * Gives `use` a way to start servers on one store folder, which is removed afterwards.
  * @param {Context} context
  * @param {(start: () => Promise<Server>, folder: string) => Promise<Result>} use
- * @param {string} [settings] more lines for the `jetstream` block
+ * @param {string} [settings] the sync settings for the `jetstream` block
  * @returns {Promise<Result>}
  */
-export async function withStore(context, use, settings = "") {
+export async function withStore(context, use, settings = SAME_INTERVAL) {
   const folder = mkdtempSync(join(tmpdir(), "frond-bench-store-"));
   const config = `jetstream { store_dir: ${JSON.stringify(folder)}, max_mem: 4GB, max_file: 8GB\n${settings} }`;
   /** @type {Server[]} */
@@ -75,6 +77,32 @@ function workRow(title, atLeast, job, storage = "file") {
     metrics: rate(name, atLeast),
     run: (context) =>
       withStore(context, async (start) => work(context, await start(), { ...job, storage })),
+  };
+}
+
+/**
+ * Frond has its default, with which it syncs before it acknowledges.
+ * @param {"equal safety" | "each server's default"} comparison
+ * @param {number} window the publishes in flight
+ * @param {number} atLeast the target for the rate
+ * @returns {Row}
+ */
+function durableRow(comparison, window, atLeast) {
+  const name = `JetStream publish, ${comparison}, ${window === 1 ? "one at a time" : `${window} in flight`}`;
+  return {
+    name,
+    timeoutMs: 300_000,
+    metrics: { rate: { label: name, unit: "msgs/s", better: "higher", atLeast } },
+    run(context) {
+      const syncsEach = comparison === "equal safety" && context.side.name === "nats-server";
+      const messages = window === 1 || syncsEach ? SYNCED_MESSAGES : 40 * SYNCED_MESSAGES;
+      const job = { work: "publish", storage: "file", messages, window };
+      return withStore(
+        context,
+        async (start) => work(context, await start(), job),
+        syncsEach ? "sync_interval: always" : "",
+      );
+    },
   };
 }
 
@@ -140,6 +168,10 @@ export const jetStreamRows = [
   workRow("KV put, 120 B", 1.5, { work: "put", messages: 300_000 }),
   workRow("KV get, 120 B", 1.5, { work: "get", messages: 300_000 }),
   workRow("publish one at a time, 120 B", 1, { work: "publish", messages: 15_000, window: 1 }),
+  durableRow("equal safety", 1, 1.2),
+  durableRow("equal safety", 500, 100),
+  durableRow("each server's default", 1, 0.2),
+  durableRow("each server's default", 500, 1),
   recovery,
   residentMemory,
 ];

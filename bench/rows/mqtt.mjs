@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withMosquitto } from "../lib/mosquitto.mjs";
 import { freePort } from "../lib/servers.mjs";
-import { rate } from "./row.mjs";
+import { rate, SAME_INTERVAL } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -36,7 +36,7 @@ async function measure(context, load, job) {
   try {
     const port = await freePort();
     const server = await context.start(
-      `jetstream { store_dir: ${JSON.stringify(folder)} }\nmqtt { listen: "127.0.0.1:${port}" }`,
+      `jetstream { store_dir: ${JSON.stringify(folder)}, ${SAME_INTERVAL} }\nmqtt { listen: "127.0.0.1:${port}" }`,
     );
     const own = await apply(port, server.pid).finally(() => server.stop());
     if (context.side.name !== "nats-server") return { own, mosquitto: own };

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { mountLoopDevice } from "../lib/loop-device.mjs";
 import { freePort, natsSide } from "../lib/servers.mjs";
 import { JetStreamClient } from "../load/jetstream/client.mjs";
-import { certificates, cpuTime, tlsBlocks } from "./row.mjs";
+import { certificates, cpuTime, SAME_INTERVAL, tlsBlocks } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -28,7 +28,7 @@ const hubRow = {
     const [devices, leafPort] = [quick ? 20 : 2000, await freePort()];
     const users = Array.from({ length: devices }, (_, i) => `{ user: d${i}, password: p }`);
     const hub = await start(`server_name: hub
-      jetstream { store_dir: ${JSON.stringify(dir)} }
+      jetstream { store_dir: ${JSON.stringify(dir)}, ${SAME_INTERVAL} }
       leafnodes {
         listen: "127.0.0.1:${leafPort}", compression: off, isolate: true
         ${tlsBlocks()[0]}

@@ -27,6 +27,9 @@ import { freePort } from "../lib/servers.mjs";
  *   With `usesAllCores`, the sides alternate and nothing is pinned.
  */
 
+/** For the `jetstream` block of both sides. By default, only Frond would sync before it acknowledges. */
+export const SAME_INTERVAL = 'sync_interval: "2m"';
+
 /**
  * The rate, and beside it the servers' CPU time for each message.
  * @param {string} label

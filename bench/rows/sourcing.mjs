@@ -118,7 +118,7 @@ async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions
     const leaf = await start(`server_name: edge
       ${isSourced ? `jetstream { domain: edge, ${store("edge")} }` : store("edge")}
       leafnodes { remotes: [{ url: "tls://127.0.0.1:${proxy.port}", compression: s2_fast, ${leafTls}
-        ${isSourced ? "" : `${remoteOptions}\nspool { subjects: "telemetry.>"\n${spoolOptions} }`} }] }`);
+        ${isSourced ? "" : `${remoteOptions}\nspool { subjects: "telemetry.>", sync: 2m\n${spoolOptions} }`} }] }`);
     const [near, far] = [await connect({ port: leaf.port }), await connect({ port: hub.port })];
     cleanUps.push(leaf.stop, () => Promise.all([near.close(), far.close()]));
     if (isSourced) await stream(near, "CREATE", STREAM);
