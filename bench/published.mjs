@@ -330,7 +330,10 @@ export const WITH_AND_WITHOUT_FRONTS = [
 export const HEADLINES = [
   figure("Routing 120 B messages on 2,000 subjects", "1:1, 120 B"),
   figure("Sending 120 B messages over a TLS leaf link", "leaf to hub, s2_fast, 120 B"),
-  figure('Publishing 120 B messages to a file stream, `sync_interval: "2m"`', "JetStream publish, 120 B, file"),
+  figure(
+    'Publishing 120 B messages to a file stream, `sync_interval: "2m"`',
+    "JetStream publish, 120 B, file",
+  ),
   figure(
     "Link bytes per reading, 500 readings a second",
     "spool or sourcing, 500 a second, default linger: bytes",

@@ -33,7 +33,7 @@ const EXAMPLES = {
   "leafnodes.spool": `leafnodes {
   remotes [{
     url: "nats://hub.example.com:7422"
-    spool { subjects: ["telemetry.>"], max_bytes: 100MB, max_age: 7d }
+    spool { subjects: ["telemetry.>"], max_bytes: 100MB }
   }]
 }`,
   "leafnodes.fleet": `leafnodes {
