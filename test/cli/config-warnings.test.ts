@@ -1,4 +1,4 @@
-/** The commands report likely mistakes in a configuration, and accept the file as before. */
+/** The commands report likely mistakes in a configuration, and refuse only a protection that cannot work. */
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,6 +35,15 @@ test("-t prints a likely mistake and keeps its exit code", () => {
   const duration = run(["-t", "-c", fileWith("jetstream { sync_interval: 2m }")]);
   assert.equal(duration.code, 1);
   assert.match(duration.err, /23 days/);
+});
+
+test("-t and the doctor fail on an empty login, and name its line and the remedy", () => {
+  const file = fileWith(`${LISTEN}authorization {\ntoken: "" }`);
+  const { code, err } = run(["-t", "-c", file]);
+  assert.equal(code, 1);
+  assert.match(err, /a\.conf:3:\d+: token is unset or empty.*; give it a value, or leave it out/);
+  const finding = examine([file]).find(({ problem }) => problem.startsWith("token is unset"));
+  assert.deepEqual([finding?.severity, finding?.place?.line], ["error", 3]);
 });
 
 test("the doctor finds a second leafnodes block", () => {
@@ -75,4 +84,18 @@ test("the Debian file serves MQTT with the lines of the manual, or those that th
     assert.doesNotMatch(server.text, /server\.conf:\d/);
     assert.equal(run(["-t", "-c", "server.conf"], server.dir).code, 0);
   }
+});
+
+test("the doctor knows that nats-server does not get a URL's token as a user name", () => {
+  const hub = fileWith("leafnodes { port: 7422 }\nauthorization { users: [{ user: pump }] }");
+  const isRefused = (login: string, ofNats: string[]): boolean => {
+    const leaf = fileWith(
+      `port: 4223, leafnodes { remotes: [{ url: "nats://${login}@localhost" }] }`,
+    );
+    return examine([hub, leaf], ofNats).some(({ problem }) => problem.includes("does not accept"));
+  };
+  assert.deepEqual(
+    [isRefused("pump", []), isRefused("pump", [hub]), isRefused("pump:", [hub])],
+    [false, true, false],
+  );
 });

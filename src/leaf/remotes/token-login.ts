@@ -13,8 +13,8 @@ export const TOKEN_ADVICE =
   'the hub refused the token (Authorization Violation). If it is a user name, write "NAME:@" before the host in the URL, or set token_as_user: true';
 
 /** Frond never shows a user name that equals the token, so by default a Frond hub gets both fields. */
-export const hidesToken = ({ tokenAsUser }: LeafRemoteOptions, link: Link | null): boolean =>
-  !(tokenAsUser ?? link?.leaf?.peerKind === "frond");
+export const hidesToken = ({ tokenAsUser }: LeafRemoteOptions, isFrondHub: boolean): boolean =>
+  !(tokenAsUser ?? isFrondHub);
 
 /** `given` has the token in both fields. */
 export function withoutTokenAsUser(

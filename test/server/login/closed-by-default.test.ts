@@ -272,7 +272,7 @@ test("a reload that keeps the hook does not warn about empty accounts", async (t
 
 test("a program's unset login is refused at the start and in an update, unless a hook decides", async (t) => {
   const unset: StartOptions = { authorization: { token: undefined } };
-  const refusal = { code: "CONFIG", message: /^authorization: token is unset or empty/ };
+  const refusal = { code: "CONFIG", message: /^authorization(\.token)?: token is unset or empty/ };
   await rejects(start(t, unset), refusal);
   await start(t, { ...unset, ...HOOK });
   const { server } = await start(t, { authorization: { token: "t" } });

@@ -13,12 +13,15 @@ import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
 import { Operator } from "../operators.ts";
 import { dialPlain, dialWebSocket, type Peer, until } from "../peers.ts";
-import type { Client, Node, Scenario, Site, User } from "./scenario.ts";
+import type { Client, Node, Rules, Scenario, Site, User } from "./scenario.ts";
 
 const LOCAL = { host: "127.0.0.1", port: -1 };
 const TIMEOUT = 120_000;
 /** More than the links on the longest path: leaf link, route, gateway, route, leaf link. */
 const ROUNDS = 8;
+
+/** A scenario's empty allow list permits everything, which a server's options say by omitting it. */
+const written = ({ allow, deny }: Rules) => (allow.length === 0 ? { deny } : { allow, deny });
 
 export class System {
   readonly #t: TestContext;
@@ -108,7 +111,9 @@ export class System {
       name: site?.name ?? node.cluster,
       routes: members.flatMap((member) => this.#servers.get(member) ?? []),
       accounts: isPinned ? [this.#accountId("A")] : [],
-      ...(routes && { permissions: routes }),
+      ...(routes && {
+        permissions: { import: written(routes.import), export: written(routes.export) },
+      }),
     };
     const options = {
       ...LOCAL,
@@ -149,8 +154,7 @@ export class System {
 
   #token({ account, publish, subscribe }: User, key: Key): string {
     // In a JWT, an empty allow list beside a deny list would allow nothing.
-    const pub = publish.allow.length === 0 ? { deny: publish.deny } : publish;
-    const claims = { bearer_token: true, pub, sub: subscribe };
+    const claims = { bearer_token: true, pub: written(publish), sub: subscribe };
     return userToken(this.#keys[account], key.public, claims);
   }
 
@@ -170,7 +174,7 @@ export class System {
           .map(({ name: user, publish, subscribe }) => ({
             user,
             password: "pw",
-            permissions: { publish, subscribe },
+            permissions: { publish: written(publish), subscribe: written(subscribe) },
           }));
       const imports = [{ stream: { account: "A", subject: "a.>" }, to: "b.>" }];
       const A = { users: usersOf("A"), exports: [{ stream: "a.>" }] };

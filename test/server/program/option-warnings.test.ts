@@ -19,8 +19,8 @@ test("startServer, update, reload and remotes.add log likely mistakes", async (t
   await server.reload(options);
   assert.deepEqual(taken(), ['leafnodes.urgent[0]: "alarm/#"']);
 
-  server.remotes.add({ url: "nats://127.0.0.1:1", disabled: true, denyExports: ["a.>,b.>"] });
-  assert.deepEqual(taken(), ['leafnodes.remotes[0].denyExports[0]: "a.>,b.>"']);
+  server.remotes.add({ url: "nats://127.0.0.1:1", disabled: true, allowExports: ["a.>,b.>"] });
+  assert.deepEqual(taken(), ['leafnodes.remotes[0].allowExports[0]: "a.>,b.>"']);
 });
 
 test("without a log function, a likely mistake is a process warning", async (t) => {

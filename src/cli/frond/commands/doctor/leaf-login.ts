@@ -6,6 +6,7 @@ import type { AuthRequest, Credentials } from "../../../../core/index.ts";
 import { authOptions } from "../../../../server/login/auth-options.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
 import { credentialsInUrl } from "../../../../leaf/remotes/credentials.ts";
+import { hidesToken } from "../../../../leaf/remotes/token-login.ts";
 import type { Examination } from "./finding.ts";
 import { LOCAL, urlPath } from "./remotes.ts";
 
@@ -31,7 +32,8 @@ export function matchesHash(plain: string, hash: string): boolean {
   }
 }
 
-export function checkLeafLogins(exams: readonly Examination[]): void {
+/** `ofNats` has the files that nats-server runs. */
+export function checkLeafLogins(exams: readonly Examination[], ofNats: readonly string[]): void {
   for (const leaf of exams) {
     const others = exams.filter((other) => other !== leaf);
     for (const [i, remote] of leaf.loaded.options.leafnodes.remotes.entries()) {
@@ -39,7 +41,7 @@ export function checkLeafLogins(exams: readonly Examination[]): void {
         const hubs = remote.disabled ? [] : hubsAt(url, leaf, others);
         const [hub] = hubs;
         if (hub === undefined) noteToken(leaf, urlPath(leaf, i, k), url);
-        else if (hubs.every((each) => refuses(each, remote, url))) {
+        else if (hubs.every((each) => refuses(each, remote, url, ofNats.includes(each.file)))) {
           leaf.add("error", urlPath(leaf, i, k), [
             `${hub.file} does not accept ${describe(credentialsOf(remote, url))}`,
             "the hub refuses every attempt with Authorization Violation",
@@ -96,7 +98,12 @@ function isNamedBy({ leafnodes, serverName }: Options, { host }: ServerUrl): boo
  * Whether the hub's own authenticator rejects the remote. False if only a running server could
  * tell.
  */
-function refuses(hub: Examination, remote: LeafRemoteOptions, url: ServerUrl): boolean {
+function refuses(
+  hub: Examination,
+  remote: LeafRemoteOptions,
+  url: ServerUrl,
+  isNats = false,
+): boolean {
   const { options } = hub.loaded;
   const auth = authOptions(options, "");
   const isOperated = options.operator.length + options.trustedKeys.length > 0;
@@ -104,11 +111,13 @@ function refuses(hub: Examination, remote: LeafRemoteOptions, url: ServerUrl): b
   const mapsCertificates = auth.leafnodes.tlsMap || (isWebSocket(url) && auth.websocket.tlsMap);
   if (isOperated || isDelegated || mapsCertificates || remote.credentials !== null) return false;
   const crypto = new BlockingCrypto();
+  const given = credentialsOf(remote, url);
+  const isHidden = given.authToken !== "" && hidesToken(remote, !isNats);
   const request: AuthRequest = {
     link: 0,
     kind: "leaf",
     connectionType: isWebSocket(url) ? "LEAFNODE_WS" : "LEAFNODE",
-    credentials: credentialsOf(remote, url),
+    credentials: isHidden ? { ...given, user: "" } : given,
     name: "",
     lang: "",
     version: "",
