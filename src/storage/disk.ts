@@ -114,8 +114,8 @@ export interface Disk {
   readonly overwritesCheaply?: boolean;
   /** The path as it should appear in messages. */
   describe(path: string): string;
-  /** The free space, or Infinity if it is unknown. */
-  freeBytes(): number;
+  /** The free space, or Infinity if it is unknown. With `mayEstimate`, a lower bound will do while there is plenty. */
+  freeBytes(mayEstimate?: boolean): number;
   /** The free and the used space together, or Infinity if that is unknown. */
   totalBytes?(): number;
   /** The names in a folder; none if the folder does not exist. */

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { occupiedBytes } from "../../../src/jetstream/index.ts";
 import { StorageError } from "../../../src/storage/index.ts";
 import { type Harness, SECOND, START } from "../harness.ts";
-import { addConsumer, fetch, filled, seqOf } from "./steps.ts";
+import { addConsumer, fetch, fillAfterCheck, filled, seqOf } from "./steps.ts";
 
 const pathOf = (h: Harness, pattern: RegExp): string =>
   h.disk.paths().find((path) => pattern.test(path)) ?? "";
@@ -75,8 +75,12 @@ test("while the device fails, a get is answered and a consumer waits", () => {
   deepEqual(pushed.map(seqOf), [1, 2, 3, 4, 5]);
 });
 
-for (const how of ["a purge", "max_age", "a work queue's consumer"]) {
-  test(`${how} frees a full disk, and the messages do not return`, () => {
+for (const [how, isSudden] of ["a purge", "max_age", "a work queue's consumer"].flatMap((one) => [
+  [one, false] as const,
+  [one, true] as const,
+])) {
+  const when = isSudden ? " after a failed write" : "";
+  test(`${how} frees a full disk${when}, and the messages do not return`, () => {
     const h = filled(
       { retention: "workqueue", max_age: how === "max_age" ? 5 * SECOND : 0 },
       100,
@@ -84,15 +88,17 @@ for (const how of ["a purge", "max_age", "a work queue's consumer"]) {
     );
     addConsumer(h);
     h.advance(2000);
-    h.disk.capacity = h.disk.usedBytes;
-    h.requestMany("s.a", "not acknowledged");
+    if (isSudden) fillAfterCheck(h, 0);
+    else h.disk.capacity = h.disk.usedBytes;
+    const last = isSudden ? 101 : 100;
+    equal(h.publish("s.a", "not acknowledged").error.err_code, 10077);
     equal(h.publish("s.a").error.err_code, 10077);
-    if (how === "a purge") equal(h.api("STREAM.PURGE.S").purged, 101);
+    if (how === "a purge") equal(h.api("STREAM.PURGE.S").purged, last);
     else if (how !== "max_age") for (const { reply } of fetch(h)) h.send(reply);
     h.advance(9000);
-    equal(h.publish("s.a").seq, 102);
+    equal(h.publish("s.a").seq, last + 1);
     h.restart({ kill: true });
-    deepEqual(h.seqs(), how.includes("consumer") ? [101, 102] : [102]);
+    deepEqual(h.seqs(), isSudden && how.includes("consumer") ? [101, 102] : [last + 1]);
   });
 }
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Harness, type HarnessOptions, type Loose } from "../harness.ts";
-import { addConsumer } from "./steps.ts";
+import { addConsumer, fillAfterCheck } from "./steps.ts";
 
 const SETTINGS: Record<string, HarnessOptions> = {
   "by default": { syncsFirst: true, syncsOnDemand: true },
@@ -66,17 +66,9 @@ for (const [how, options] of Object.entries(SETTINGS)) {
     equal(h.request("$JS.API.DIRECT.GET.S.s.3").body, "old 3");
   });
 
-  test(`a write that the disk has taken in part uses up no sequence after a kill, ${how}`, (t) => {
+  test(`a write that the disk has taken in part uses up no sequence after a kill, ${how}`, () => {
     const h = start(options);
-    const write = h.disk.write.bind(h.disk);
-    // The space goes after the stream has accepted the message.
-    t.mock.method(h.disk, "write", (...args: Parameters<typeof write>) => {
-      if (Buffer.from(args[2]).includes("torn")) {
-        h.disk.truncate(args[0], args[1]);
-        h.disk.capacity = h.disk.usedBytes + 100;
-      }
-      write(...args);
-    });
+    fillAfterCheck(h, 100);
     equal(h.publish("s.a", "torn".repeat(100)).error.err_code, 10077);
     h.advance(3000);
     h.disk.capacity = Infinity;
@@ -125,3 +117,50 @@ for (const [how, options] of Object.entries(SETTINGS)) {
     ok(consumer.paused && consumer.config.description === "new");
   });
 }
+
+const FULL = "no space left on device";
+
+for (const [how, options] of Object.entries(SETTINGS)) {
+  test(`a message that a full disk refuses changes nothing, ${how}`, () => {
+    const config = { max_msgs_per_subject: 1, max_msgs: 3, allow_rollup_hdrs: true };
+    const h = start(options, config);
+    h.advance(3000);
+    h.disk.capacity = h.disk.usedBytes + 500;
+    const body = "x".repeat(600);
+    for (const headers of [{}, { "Nats-Msg-Id": 4 }, { "Nats-Rollup": "all" }])
+      for (const subject of ["s.3", "s.new"])
+        equal(errorOf(h.publish(subject, body, headers)), FULL);
+    const member = (n: number) => ({ "Nats-Batch-Id": "b", "Nats-Batch-Sequence": n });
+    for (const n of [1, 2, 3]) h.request("s.a", "x".repeat(100), member(n));
+    equal(errorOf(h.publish("s.a", "", { ...member(4), "Nats-Batch-Commit": 1 })), FULL);
+    deepEqual(h.publish("s.3", "", { "Nats-Msg-Id": 3 }), { stream: "S", seq: 3, duplicate: true });
+    equal(h.request("$JS.API.DIRECT.GET.S.s.3").body, "old 3");
+    h.disk.capacity = Infinity;
+    h.advance(3000);
+    deepEqual(h.seqs(), [1, 2, 3]);
+    equal(h.publish("s.3", body, { "Nats-Msg-Id": 4 }).seq, 4);
+  });
+
+  test(`a burst fills the disk, and exactly the acknowledged messages are stored, ${how}`, () => {
+    const h = start(options);
+    h.advance(3000);
+    h.disk.capacity = h.disk.usedBytes + 200_000;
+    const answers = h.subscribe("answer");
+    for (let i = 0; i < 300; i++) h.send("s.a", "x".repeat(1000), "", "answer");
+    h.advance(50);
+    const stored = answers.flatMap(({ json }) => (json.error === undefined ? json.seq : []));
+    deepEqual(new Set(answers.map(({ json }) => errorOf(json))), new Set([undefined, FULL]));
+    ok(answers.length === 300 && h.disk.freeBytes() < 1200, `${h.disk.freeBytes()} bytes are free`);
+    h.disk.capacity = Infinity;
+    h.advance(3000);
+    h.restart({ kill: true });
+    deepEqual(h.seqs(), [1, 2, 3, ...stored]);
+  });
+}
+
+test("a disk that takes more than it reports as free is used", (t) => {
+  const h = start({});
+  const freeBytes = h.disk.freeBytes.bind(h.disk);
+  t.mock.method(h.disk, "freeBytes", (mayEstimate?: boolean) => (mayEstimate ? 0 : freeBytes()));
+  equal(h.publish("s.a", "x".repeat(100_000)).seq, 4);
+});

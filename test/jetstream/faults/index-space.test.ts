@@ -79,7 +79,7 @@ test("a stream whose writes fail keeps making room until they succeed", () => {
     h.send("s.a", "1", "", "acks");
     h.advance(delay);
   }
-  equal(acks.at(-1)?.json.seq, COUNT + 2);
+  equal(acks.at(-1)?.json.seq, COUNT + 1);
 });
 
 for (const limit of [{ max_bytes: MAX_BYTES }, { max_msgs: COUNT }]) {
@@ -240,7 +240,7 @@ test("two streams that fill the disk together both rotate", () => {
 test("a stream that refuses messages logs a remedy that works", () => {
   const h = withRoom();
   leave(h, 0);
-  ok(publish(h, 300) > 0);
+  ok(publish(h, 600) > 0);
   match(logged(h), /'A > S' keeps its messages and refuses new ones.*purge.*max_bytes/);
   equal(h.api("STREAM.PURGE.S", { keep: COUNT / 2 }).error, undefined);
   h.advance(10_000);

@@ -29,4 +29,16 @@ export function fetch(h: Harness, batch = 1000): Received[] {
   return received.filter(({ status }) => status === "");
 }
 
+/** Leaves `free` bytes on the disk, right after a stream has found room for its next messages. */
+export function fillAfterCheck({ disk }: Harness, free: number): void {
+  const write = disk.write.bind(disk);
+  disk.write = (...args) => {
+    if (args[0].endsWith(".log")) {
+      disk.write = write;
+      disk.capacity = disk.usedBytes + free;
+    }
+    write(...args);
+  };
+}
+
 export const seqOf = ({ reply }: Received): number => Number(reply.split(".")[5]);

@@ -2,6 +2,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { DEFAULT_OPTIONS } from "../../../src/jetstream/index.ts";
+import { fillAfterCheck } from "../faults/steps.ts";
 import { Harness, type Headers } from "../harness.ts";
 
 const COMMIT = { "Nats-Batch-Commit": 1 };
@@ -129,7 +130,7 @@ test("a fast batch through a service import is recognised by its original reply"
 
 test("a disk that fills up in the middle of a commit does not split the batch", () => {
   const { h } = atomic();
-  h.disk.capacity = h.disk.usedBytes + 1000;
+  fillAfterCheck(h, 1000);
   for (let seq = 1; seq <= 4; seq++) {
     const headers = { "Nats-Batch-Id": "b", "Nats-Batch-Sequence": seq, ...(seq === 4 && COMMIT) };
     h.requestMany("s.a", "x".repeat(150_000), headers);

@@ -22,6 +22,8 @@ export interface CheckedStream extends StreamContext {
   readonly writer: { readonly dedupe: Dedupe };
 }
 
+/** What a staged message may take on the disk beyond its counted size. */
+const MEMBER_OVERHEAD = 64;
 const MAX_HEADER_SIZE = 65_535;
 const MAX_FILE_RECORD_SIZE = 32 * 2 ** 20;
 
@@ -112,8 +114,15 @@ export function checkBatchMember(
 }
 
 /** HOT PATH. While the store cannot write, other checks could compare a message with unwritten ones. */
-export function checkWritable({ store }: StreamContext): ApiError | null {
-  return store.failure === null ? null : apiError("streamStoreFailed", store.failure.message);
+export function checkWritable(
+  { store }: StreamContext,
+  pub: Publication,
+  staged = NOTHING_STAGED,
+): ApiError | null {
+  const failure = store.checkRoom(
+    staged.bytes + staged.count * MEMBER_OVERHEAD + pub.sizeIn(store),
+  );
+  return failure === null ? null : apiError("streamStoreFailed", failure.message);
 }
 
 export function checkServerLimit(stream: CheckedStream, pub: Publication): ApiError | null {
