@@ -34,7 +34,7 @@ const STATES = {
   },
   "a login without an inbox": {
     remote: { user: "narrow" },
-    says: /no inbox/,
+    says: /^Up/,
     signals: [200, 1, 0],
   },
   "messages that wait under max_age": {

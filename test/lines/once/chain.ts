@@ -29,6 +29,8 @@ export interface ChainOptions {
   readonly hub?: string;
   readonly jetstream?: string;
   readonly login?: string;
+  /** Further lines of the site's remote. */
+  readonly siteRemote?: string;
   /** The line to the hub, in kbit/s. */
   readonly up?: number;
 }
@@ -174,14 +176,14 @@ export class Chain {
   }
 
   #configOf(name: Name): string {
-    const { site, spool = "", hub = "", jetstream = "", login } = this.#options;
+    const { site, spool = "", hub = "", jetstream = "", siteRemote = "", login } = this.#options;
     const dir = `"${this.#root}/${name}"`;
     const port = "port: 7422, no_advertise: true";
     if (name === "hub")
       return `server_name: hub, jetstream { store_dir: ${dir}\n${jetstream}\n}\n${hub}\nleafnodes { ${port} }`;
     const peer = name === "device" && this.hasSite ? "site" : `${login ? `${login}@` : ""}hub`;
     const block = `spool { subjects: ["t.>", "u.>"], dir: ${dir}\n${spool}\n}`;
-    const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : ""} }`;
+    const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : siteRemote} }`;
     return `server_name: ${name}, leafnodes { ${name === "site" ? port : ""}\nremotes: [${remote}] }`;
   }
 }

@@ -1,6 +1,10 @@
 /** A Frond stream stores a spool's message once, however long the outage, and never drops a new one. */
 import { deepEqual, equal, ok } from "node:assert/strict";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { test, type TestContext } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { repoUrl } from "../../support/root.ts";
 import { MINUTE, SECOND } from "../site.ts";
 import { run, runUntil } from "../virtual-time.ts";
 import { Chain, type ChainOptions } from "./chain.ts";
@@ -125,8 +129,27 @@ test("a hub whose IDs are newer than its messages stores those messages again", 
   await chain.publishUnanswered(20);
   await run(OUTAGE);
   const mixed = chain.copy("hub");
-  const { cpSync } = await import("node:fs");
   cpSync(old, mixed, { recursive: true, filter: (path) => !path.includes("spool-ids") });
   await chain.restart("hub", SECOND, mixed);
   await chain.expectAllOnce();
+});
+
+/** The hub has stored 21 messages and kept the last. The device has 20 of them. Never change the fixture. */
+test("the IDs of format version 1 are read", async (t) => {
+  const fixture = readFileSync(repoUrl("test/lines/once/spool-ids-1.json.gz"));
+  const stores: Record<"hub" | "device", Record<string, string>> = JSON.parse(gunzipSync(fixture).toString());
+  const chain = await Chain.start(t, { stream: null });
+  chain.cut();
+  for (const name of ["hub", "device"] as const) {
+    const folder = `${chain.copy(name)}-fixture`;
+    for (const [path, data] of Object.entries(stores[name])) {
+      mkdirSync(dirname(`${folder}/${path}`), { recursive: true });
+      writeFileSync(`${folder}/${path}`, Buffer.from(data, "base64"));
+    }
+    await chain.restart(name, OUTAGE, folder);
+  }
+  equal(chain.spoolOf("device")?.queue.count, 20);
+  await chain.drain();
+  const { state } = await chain.at("hub").api("STREAM.INFO.T");
+  equal((state as { last_seq?: number }).last_seq, 21);
 });

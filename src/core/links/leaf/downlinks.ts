@@ -2,10 +2,12 @@
  * Tells the leaf nodes below a site what the site's uplinks have confirmed. A leaf node asks after a
  * PONG, so its question covers all messages before that PONG. The site answers:
  *
- * 1. `resend`, if a new uplink is ready, or if messages were lost and all uplinks are ready. The leaf
- *    node then sends all that is unconfirmed again. This needs no question.
- * 2. Nothing yet, while an uplink has unconfirmed or lost messages of the link, or is starting.
- * 3. `down`, if an uplink is down. No stream behind it can answer.
+ * 1. `resend`, if a new uplink is ready, or if messages were lost and an uplink is ready. The leaf
+ *    node then sends all that is unconfirmed again. This needs no question. If a queue has dropped
+ *    the messages, the word is `overflow`, and the leaf node sends fewer at a time.
+ * 2. Nothing yet, while an uplink has unconfirmed or lost messages of the link, or is starting and
+ *    has no spool.
+ * 3. `down`, if all uplinks are down. No stream behind them can answer.
  * 4. Otherwise `confirmed`.
  *
  * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
@@ -31,6 +33,10 @@ const MAX_WAITS = 64;
 /** The first PONG follows the hub's interest. */
 const isReady = (link: Link | null): link is Link =>
   link?.state === "active" && link.isRegistered && (link.paced?.window.answered ?? 0) > 0;
+
+const reachesHub = ({ link }: Uplink): boolean => isReady(link) && link.leaf?.onward?.isDown !== true;
+
+const hasProgress = ({ leaf }: Link): boolean => leaf?.downlink?.waits.some((isOver) => isOver()) === true;
 
 export class Downlinks {
   readonly #engine: LinksHost;
@@ -70,8 +76,9 @@ export class Downlinks {
 
   /** An uplink has registered, or has had an answer. `isNew`: its first PONG, or a `resend`. */
   uplinkChanged(uplink: Link, isNew: boolean): void {
-    if (!isNew && isReady(uplink)) this.#reviewWaiting();
-    else for (const link of uplink.account.leaves) this.#review(link);
+    if (isNew || !isReady(uplink)) for (const link of uplink.account.leaves) this.#review(link);
+    // A busy uplink has many PONGs while thousands of links wait, and each confirms only a few.
+    else for (const link of [...this.#waiting].filter(hasProgress)) this.#review(link);
   }
 
   /** HOT PATH. The receivers of a message from this link, without those that have had it before. */
@@ -93,18 +100,20 @@ export class Downlinks {
     for (const { link: uplink } of uplinks)
       if (uplink?.isRegistered === true && !isReady(uplink)) this.#ping(uplink);
     downlink.waits = downlink.waits.filter((isOver) => !isOver());
-    const [isSettled, isUp] = [downlink.waits.length === 0, ready.length === uplinks.length];
+    const [isSettled, isUp] = [downlink.waits.length === 0, ready.length > 0 || uplinks.length === 0];
     if (
       ready.some((id) => !downlink.known.includes(id)) ||
       (downlink.isLost && isSettled && isUp)
     ) {
       Object.assign(downlink, { known: ready, used: [], waits: [], isLost: false, question: 0 });
-      return sendOnward(this.#engine, link, "resend");
+      const isFull = downlink.hasOverflowed || uplinks.some((one) => one.link?.leaf?.onward?.hasOverflowed);
+      downlink.hasOverflowed = false;
+      return sendOnward(this.#engine, link, isFull ? "overflow" : "resend");
     }
     if (downlink.question === 0) return;
-    const isStarting = uplinks.some((one) => !isReady(one.link) && one.isStarting);
+    const isStarting = uplinks.some((one) => one.isStarting && !one.hasSpool && !isReady(one.link));
     if (!isSettled || downlink.isLost || isStarting) return this.#wait(link);
-    const isDown = !isUp || uplinks.some((one) => one.link?.leaf?.onward?.isDown === true);
+    const isDown = uplinks.length > 0 && !uplinks.some(reachesHub);
     sendOnward(
       this.#engine,
       link,
@@ -148,14 +157,10 @@ export class Downlinks {
     this.#isTicking = true;
     this.#timer ??= engine.scheduler.timers.create("downlinks", () => {
       this.#isTicking = false;
-      this.#reviewWaiting();
+      // A review adds the link again.
+      for (const one of Array.from(this.#waiting)) this.#review(one);
     });
     this.#timer.set(engine.now + CHECK_INTERVAL);
-  }
-
-  #reviewWaiting(): void {
-    // A review adds the link again.
-    for (const link of Array.from(this.#waiting)) this.#review(link);
   }
 
   #uplinksOf({ account }: Link): readonly Uplink[] {

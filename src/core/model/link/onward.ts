@@ -16,6 +16,8 @@ export class Onward {
   isDown = false;
   /** How often the site has asked for all unconfirmed messages again. */
   resends = 0;
+  /** The last time was because a queue on the way had overflowed. */
+  hasOverflowed = false;
   /** The number of the last question, or 0 while the site does not track this link. */
   asked = 0;
   /** The positions that the open question is about. */
@@ -30,8 +32,9 @@ export class Onward {
 export class Downlink {
   /** The uplinks that have taken messages of this link since its last question. */
   used: Link[] = [];
-  /** An uplink has dropped one of them, or has closed before it confirmed them. */
+  /** An uplink has closed before it confirmed them, or has dropped one. */
   isLost = false;
+  hasOverflowed = false;
   /** The number of the open question, or 0. */
   question = 0;
   /** Each returns whether an uplink has confirmed its part of the question, or never will. */

@@ -27,8 +27,10 @@ export function askOnward(engine: OutputHost, link: Link, onward: Onward): void 
 
 export function onwardAnswered(onward: Onward, fields: Fields): void {
   const word = fields.string("uplink");
-  if (word === "resend") onward.resends++;
-  else if (onward.open === null || fields.int("question") !== onward.asked) return;
+  if (word === "resend" || word === "overflow") {
+    onward.resends++;
+    onward.hasOverflowed = word === "overflow";
+  } else if (onward.open === null || fields.int("question") !== onward.asked) return;
   else onward.confirmed = onward.open;
   onward.isDown = word === "down";
   onward.open = null;

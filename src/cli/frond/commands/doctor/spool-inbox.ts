@@ -37,13 +37,13 @@ export function checkSpoolInboxes(exams: readonly Examination[]): void {
       if (denial === undefined) continue;
       const isAuto = remote.spool.confirm === "auto";
       leaf.add(
-        isAuto ? "warning" : "error",
+        "warning",
         ["leafnodes", "remotes", i, "spool"],
         [
-          `the spool gets no acknowledgements: ${denial.where} no inbox`,
+          `only a Frond hub's own streams can acknowledge: ${denial.where} no inbox`,
           isAuto
-            ? "the hub alone confirms its messages, so a stream that fails loses some"
-            : "with confirm: stream, it sends nothing",
+            ? "for any other stream, the hub alone confirms, so a stream that fails loses messages"
+            : "with confirm: stream, the spool keeps the messages for any other stream",
           `allow subscriptions to "${denial.rule}" there, or set confirm: hub if no stream stores its subjects`,
         ],
       );
