@@ -19,14 +19,19 @@ export class SiteWindow {
     this.#link = link;
     this.#onward = onward;
     this.#firstQuestion = onward.asked;
-    this.#bytes = Math.max(MIN_BYTES, Math.min(this.#unconfirmed(false), before === null ? Infinity : before.#limit) / 2);
+    this.#bytes = Math.max(
+      MIN_BYTES,
+      Math.min(this.#unconfirmed(false), before === null ? Infinity : before.#limit) / 2,
+    );
   }
 
   /** Whether a PING must follow the output, so that the site can be asked about it. */
   get needsPong(): boolean {
     const output = this.#link.paced as PacedOutput;
     return [false, true].some(
-      (isUrgent) => this.room(isUrgent) <= 0 && output.confirmed(isUrgent) <= this.#onward.confirmed[isUrgent ? 1 : 0],
+      (isUrgent) =>
+        this.room(isUrgent) <= 0 &&
+        output.confirmed(isUrgent) <= this.#onward.confirmed[isUrgent ? 1 : 0],
     );
   }
 

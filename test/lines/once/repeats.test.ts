@@ -137,7 +137,9 @@ test("a hub whose IDs are newer than its messages stores those messages again", 
 /** The hub has stored 21 messages and kept the last. The device has 20 of them. Never change the fixture. */
 test("the IDs of format version 1 are read", async (t) => {
   const fixture = readFileSync(repoUrl("test/lines/once/spool-ids-1.json.gz"));
-  const stores: Record<"hub" | "device", Record<string, string>> = JSON.parse(gunzipSync(fixture).toString());
+  const stores: Record<"hub" | "device", Record<string, string>> = JSON.parse(
+    gunzipSync(fixture).toString(),
+  );
   const chain = await Chain.start(t, { stream: null });
   chain.cut();
   for (const name of ["hub", "device"] as const) {

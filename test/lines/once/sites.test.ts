@@ -90,19 +90,19 @@ for (const more of ["", 'server_metadata { "frond.confine": "t.*.>" }'])
     });
 
 for (const subject of ["u.a", "t.a"])
-test(`a site whose uplink overflows asks for the dropped messages again (${subject})`, async (t) => {
-  const siteRemote = 'max_pending: 64KB, max_lag: "1s", compression: off';
-  const chain = await Chain.start(t, { site: "queue", up: 64, siteRemote });
-  const seen = chain.at("hub").subscribe(subject);
-  await run(5 * SECOND);
-  chain.wan.pauseHub();
-  for (let round = 0; round < 10; round++) {
-    chain.publish(400, [subject]);
-    await run(SECOND);
-  }
-  chain.wan.resumeHub();
-  await chain.drain();
-  ok((chain.servers.get("site")?.remotes.all[0]?.dropped ?? 0) > 0);
-  equal(seen.count, 4000);
-  ok(seen.repeats < 8000, `${seen.repeats} repeats`);
-});
+  test(`a site whose uplink overflows asks for the dropped messages again (${subject})`, async (t) => {
+    const siteRemote = 'max_pending: 64KB, max_lag: "1s", compression: off';
+    const chain = await Chain.start(t, { site: "queue", up: 64, siteRemote });
+    const seen = chain.at("hub").subscribe(subject);
+    await run(5 * SECOND);
+    chain.wan.pauseHub();
+    for (let round = 0; round < 10; round++) {
+      chain.publish(400, [subject]);
+      await run(SECOND);
+    }
+    chain.wan.resumeHub();
+    await chain.drain();
+    ok((chain.servers.get("site")?.remotes.all[0]?.dropped ?? 0) > 0);
+    equal(seen.count, 4000);
+    ok(seen.repeats < 8000, `${seen.repeats} repeats`);
+  });

@@ -34,9 +34,11 @@ const MAX_WAITS = 64;
 const isReady = (link: Link | null): link is Link =>
   link?.state === "active" && link.isRegistered && (link.paced?.window.answered ?? 0) > 0;
 
-const reachesHub = ({ link }: Uplink): boolean => isReady(link) && link.leaf?.onward?.isDown !== true;
+const reachesHub = ({ link }: Uplink): boolean =>
+  isReady(link) && link.leaf?.onward?.isDown !== true;
 
-const hasProgress = ({ leaf }: Link): boolean => leaf?.downlink?.waits.some((isOver) => isOver()) === true;
+const hasProgress = ({ leaf }: Link): boolean =>
+  leaf?.downlink?.waits.some((isOver) => isOver()) === true;
 
 export class Downlinks {
   readonly #engine: LinksHost;
@@ -100,13 +102,17 @@ export class Downlinks {
     for (const { link: uplink } of uplinks)
       if (uplink?.isRegistered === true && !isReady(uplink)) this.#ping(uplink);
     downlink.waits = downlink.waits.filter((isOver) => !isOver());
-    const [isSettled, isUp] = [downlink.waits.length === 0, ready.length > 0 || uplinks.length === 0];
+    const [isSettled, isUp] = [
+      downlink.waits.length === 0,
+      ready.length > 0 || uplinks.length === 0,
+    ];
     if (
       ready.some((id) => !downlink.known.includes(id)) ||
       (downlink.isLost && isSettled && isUp)
     ) {
       Object.assign(downlink, { known: ready, used: [], waits: [], isLost: false, question: 0 });
-      const isFull = downlink.hasOverflowed || uplinks.some((one) => one.link?.leaf?.onward?.hasOverflowed);
+      const isFull =
+        downlink.hasOverflowed || uplinks.some((one) => one.link?.leaf?.onward?.hasOverflowed);
       downlink.hasOverflowed = false;
       return sendOnward(this.#engine, link, isFull ? "overflow" : "resend");
     }
