@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
+import { constants, inflateRawSync } from "node:zlib";
 import {
   applyMask,
   deflateMessage,
@@ -73,7 +75,7 @@ test("any split of any frames gives the same bytes and controls", () => {
         }
         text += latin1;
         if (kind === "binary") frames.push(frame(0x82, payload, mask));
-        if (kind === "deflated") frames.push(frame(0xc2, deflateMessage([payload]), mask));
+        if (kind === "deflated") frames.push(frame(0xc2, deflateMessage(payload), mask));
         if (kind === "fragmented") {
           const half = payload.length >> 1;
           frames.push(frame(0x02, payload.slice(0, half), mask));
@@ -137,11 +139,22 @@ for (const [name, input, error] of rows) {
 }
 
 test("a compressed message may inflate to the limit and not beyond", () => {
-  const zeros = frame(0xc2, deflateMessage([new Uint8Array(1000)]), 7);
+  const zeros = frame(0xc2, deflateMessage(new Uint8Array(1000)), 7);
   const options = { compression: true, maxInflated: 1000 };
   assert.equal(read([zeros], options).text.length, 1000);
-  const more = frame(0xc2, deflateMessage([new Uint8Array(1001)]), 7);
+  const more = frame(0xc2, deflateMessage(new Uint8Array(1001)), 7);
   assert.equal(read([more], options).error, "1009 maximum payload exceeded");
   const stored = frame(0xc2, new Uint8Array(8001), 7);
   assert.equal(read([stored], options).error, "1009 maximum payload exceeded");
+});
+
+test("each deflated message stands alone, also a repeated one and one that does not compress", () => {
+  const [short, full, long] = [randomBytes(500), randomBytes(16_384), randomBytes(100_000)];
+  for (const payload of [short, short, full, long, full, Buffer.alloc(200_000), short]) {
+    const deflated = deflateMessage(payload);
+    const whole = Buffer.concat([deflated, Buffer.of(0, 0, 255, 255)]);
+    assert.deepEqual(inflateRawSync(whole, { finishFlush: constants.Z_SYNC_FLUSH }), payload);
+    const seen = read([frame(0xc2, deflated, 7)], { compression: true });
+    assert.equal(seen.text, payload.toString("latin1"));
+  }
 });

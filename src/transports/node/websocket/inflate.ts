@@ -7,7 +7,8 @@ import { constants, createInflateRaw, inflateRaw, inflateRawSync } from "node:zl
 import { poolThreads } from "../threads.ts";
 import type { Party } from "../../wire.ts";
 import { FairQueue } from "../../../core/index.ts";
-import { handleOf, memberOf } from "../handle.ts";
+import { memberOf } from "../handle.ts";
+import { type KeptZlib, keptZlib } from "./kept-zlib.ts";
 
 /** A longer message could block the event loop for too long. */
 const MAX_INFLATE_HERE = 32 * 1024;
@@ -16,7 +17,9 @@ const MAX_INFLATE_HERE = 32 * 1024;
  * messages.
  */
 const FACTOR = 8;
-const SHORT = 1024;
+/** The output buffer of the kept inflater, and the input that is likely to fit into it. */
+const KEPT_BUFFER = 64 * 1024;
+const SHORT = KEPT_BUFFER / FACTOR;
 const BUFFER = 16 * 1024;
 /** A large buffer, because each one costs a round trip to the thread pool. */
 const POOL_BUFFER = 1024 * 1024;
@@ -40,7 +43,8 @@ function optionsFor(input: Uint8Array, limit: number, maxBuffer: number): object
 
 /** Inflates on this thread. The result is valid until the next call. */
 export function inflateHere(input: Uint8Array, limit: number): Inflated {
-  const short = input.length <= SHORT ? (inflateShort ??= keptInflater())(input) : null;
+  inflateShort ??= keptZlib(createInflateRaw(), constants.Z_FINISH, KEPT_BUFFER);
+  const short = input.length <= SHORT ? inflateShort(input) : null;
   if (short !== null) return short.length > limit ? "too large" : short;
   try {
     return inflateRawSync(input, optionsFor(input, limit, BUFFER));
@@ -49,29 +53,7 @@ export function inflateHere(input: Uint8Array, limit: number): Inflated {
   }
 }
 
-let inflateShort: ((input: Uint8Array) => Uint8Array | null) | undefined;
-
-/**
- * Reuses one inflater, since creating one takes ten times as long as a short message. The function
- * returns null for invalid or oversized input, and the caller then uses a new inflater.
- */
-function keptInflater(): (input: Uint8Array) => Uint8Array | null {
-  const stream = createInflateRaw();
-  // Both members are internal to Node.
-  const [handle, state] = [handleOf(stream), memberOf(stream, "_writeState")];
-  const write = memberOf(handle, "writeSync");
-  if (typeof write !== "function" || !ArrayBuffer.isView(state)) return () => null;
-  const output = Buffer.allocUnsafeSlow(BUFFER);
-  let isBad = false;
-  Reflect.set(handle as object, "onerror", () => (isBad = true));
-  return (input) => {
-    isBad = false;
-    stream.reset();
-    write.call(handle, constants.Z_FINISH, input, 0, input.length, output, 0, output.length);
-    const [left = 0] = state as Uint32Array;
-    return isBad || left === 0 ? null : output.subarray(0, output.length - left);
-  };
-}
+let inflateShort: KeptZlib | undefined;
 
 interface Job {
   readonly input: Uint8Array;

@@ -8,9 +8,10 @@
  * messages, up to a limit. It joins the payloads of one chunk and delivers them together, so that
  * the engine flushes once per read, as it does for TCP.
  */
-import { constants, deflateRawSync } from "node:zlib";
+import { constants, createDeflateRaw, deflateRawSync } from "node:zlib";
 import { ByteWriter } from "../../../core/bytes/byte-writer.ts";
 import { type Inflated, inflateHere, shouldInflateInPool } from "./inflate.ts";
+import { type KeptZlib, keptZlib } from "./kept-zlib.ts";
 
 export const OP_CONTINUATION = 0;
 const OP_TEXT = 1;
@@ -287,18 +288,6 @@ export function deliverInflated(inflated: Inflated, sink: FrameSink): FrameError
   return null;
 }
 
-function concat(pieces: readonly Uint8Array[]): Uint8Array {
-  let length = 0;
-  for (const piece of pieces) length += piece.length;
-  const all = new Uint8Array(length);
-  let at = 0;
-  for (const piece of pieces) {
-    all.set(piece, at);
-    at += piece.length;
-  }
-  return all;
-}
-
 function checkClose(body: Uint8Array): FrameError | null {
   if (body.length === 0) return null;
   if (body.length === 1) return protocolError("close frame payload cannot be 1 byte");
@@ -373,12 +362,17 @@ export function writeFrameHeader(
   return at;
 }
 
-/** Deflates one message independently, as permessage-deflate without context takeover requires. */
-export function deflateMessage(frames: readonly Uint8Array[]): Uint8Array {
-  const input = frames.length === 1 ? (frames[0] ?? NOTHING) : concat(frames);
-  const output = deflateRawSync(input, {
-    level: constants.Z_BEST_SPEED,
-    finishFlush: constants.Z_SYNC_FLUSH,
-  });
+/** Holds a message of 16 KB that does not compress. */
+const DEFLATE_BUFFER = 17 * 1024;
+let deflate: KeptZlib | undefined;
+
+/**
+ * Deflates one message independently, as permessage-deflate without context takeover requires. The
+ * result is valid until the next call.
+ */
+export function deflateMessage(input: Uint8Array): Uint8Array {
+  const options = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH };
+  deflate ??= keptZlib(createDeflateRaw(options), options.finishFlush, DEFLATE_BUFFER);
+  const output = deflate(input) ?? deflateRawSync(input, options);
   return output.subarray(0, output.length - 4);
 }
