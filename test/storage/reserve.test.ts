@@ -1,5 +1,5 @@
 /** The unused space at the end of a log with many small syncs. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { readFile } from "../../src/storage/index.ts";
@@ -9,6 +9,8 @@ import { type Fixture, numbered, setUp } from "./log-fixture.ts";
 import { Random, VirtualHost } from "./virtual-host.ts";
 
 const MIB = 1024 * 1024;
+
+const lastSegment = (it: Fixture) => it.log.index.segments.at(-1) ?? fail("no segment");
 
 function syncEach(it: Fixture, texts: string[]): void {
   for (const text of texts) {
@@ -24,14 +26,14 @@ function busyLog(count = 200, options = {}) {
   const it = setUp(options);
   const texts = numbered(count, 100);
   syncEach(it, texts);
-  const { path, size } = it.log.index.segments.at(-1)!;
+  const { path, size } = lastSegment(it);
   return { it, texts, path, size };
 }
 
 const unused = (it: Fixture) =>
   it.log.index.segments.map(({ path, size }) => it.disk.size(path) - size);
 
-const contentOf = (it: Fixture, path: string) => readFile(it.disk, path)!;
+const contentOf = (it: Fixture, path: string) => readFile(it.disk, path) ?? fail(path);
 
 const overwrite = (it: Fixture, path: string, position: number, bytes: Uint8Array) =>
   it.disk.write(path, position, bytes, () => {});
@@ -61,7 +63,7 @@ test("unused space at most doubles a small file, and closed files have none", ()
   for (const text of numbered(4000, 100)) {
     syncEach(it, [text]);
     const sizes = unused(it);
-    ok(sizes.pop()! <= Math.min(64 * 1024, it.log.index.segments.at(-1)!.size));
+    ok((sizes.pop() ?? 0) <= Math.min(64 * 1024, lastSegment(it).size));
     ok(sizes.every((size) => size === 0));
   }
   equal(it.segments().length, 3);
@@ -173,7 +175,7 @@ test("a quota that the free space does not show takes all records that fit", () 
     write(...args);
     it.disk.capacity = Infinity;
   };
-  const more = numbered(Math.floor((100_000 - 4096 - it.log.index.segments[0]!.size) / 120), 100);
+  const more = numbered(Math.floor((100_000 - 4096 - lastSegment(it).size) / 120), 100);
   syncEach(it, more);
   it.crash();
   deepEqual([it.texts(), it.host.lines], [[...texts, ...more], []]);
@@ -188,7 +190,7 @@ test("power cuts lose no synced record, and bring back no other content", () => 
       it.disk.writeDelay = random.pick([0, 1]);
       for (let n = random.between(30, 150); n > 0; n--) {
         const text = `${run}.${n}`.padEnd(random.pick([10, 100, 700]), "-");
-        const seq = it.append(text)[0]!;
+        const seq = it.log.append(Buffer.from(text));
         it.log.sync((error) => void (error === null && synced.set(seq, text)));
         it.host.run(n > 3 ? 10 : 0);
       }
@@ -209,5 +211,5 @@ test("the stored sample with unused space opens, and is what this release writes
   const other = setUp();
   other.crash(() => overwrite(other, path, 0, sample));
   deepEqual([other.texts(), other.host.lines], [texts, []]);
-  ok(unused(other)[0]! > 0);
+  ok(unused(other).every((size) => size > 0));
 });

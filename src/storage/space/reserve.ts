@@ -64,10 +64,13 @@ export class Reserve {
     if (end + frame.MIN_FILLER_BYTES > segment.reservedTo) this.#grow(segment, end);
     const size = segment.reservedTo - end;
     if (size <= 0) return data.written();
-    const count = segment.reservedTo > zeroedTo ? size : frame.MIN_FILLER_BYTES;
-    const bytes = data.put(fillerOf(size, seq, segment.salt), 0, count).written();
+    const bytes = data.put(fillerOf(size, seq, segment.salt), 0, frame.MIN_FILLER_BYTES).written();
     data.length = length;
-    return bytes;
+    if (segment.reservedTo <= zeroedTo) return bytes;
+    // The queue reuses its buffers, so a busy log would keep one that held the zeros.
+    const withZeros = new Uint8Array(length + size);
+    withZeros.set(bytes);
+    return withZeros;
   }
 
   /** Cuts a file without a write in flight back to its written frames. True if that ends its unused space. */
