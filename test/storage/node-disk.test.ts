@@ -109,10 +109,10 @@ slowTest("the lock of a killed process is taken over", async (t) => {
 
 test("a sync waits for a free file descriptor instead of failing", async (t) => {
   const disk = await openNodeDisk(folder(t));
-  const opening = t.mock.method(fs, "open");
-  opening.mock.mockImplementationOnce((() => {
+  const opening = t.mock.method(fs, "openSync");
+  opening.mock.mockImplementationOnce(() => {
     throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
-  }) as never);
+  });
   syncBuiltinESMExports();
   t.after(() => {
     opening.mock.restore();
@@ -128,7 +128,7 @@ const failure = (code: string): Error => Object.assign(new Error(code), { code }
 /** Makes a function of `node:fs` throw until the test ends. */
 function failing(
   t: TestContext,
-  name: "accessSync" | "open" | "readSync" | "writeSync",
+  name: "accessSync" | "openSync" | "readSync" | "writeSync",
   code: string,
 ): void {
   const { mock } = t.mock.method(fs, name, () => {
@@ -172,7 +172,7 @@ slowTest("a sync fails as busy if no file descriptor becomes free", async (t) =>
   if (onUnix.skip) return;
   const disk = await openNodeDisk(folder(t));
   t.after(() => disk.close());
-  failing(t, "open", "EMFILE");
+  failing(t, "openSync", "EMFILE");
   await rejects(promisify(disk.syncFolder.bind(disk))(""), { code: "busy" });
 });
 
