@@ -24,7 +24,7 @@ test("create keeps the selection, the keys, the edits and the earlier names", as
   equal(Math.round((Date.parse(validTo) - Date.now()) / (365.25 * 86_400_000)), 30);
 
   const keys = site.run(KEYS);
-  site.edit("acme/device.conf", "7d", "9d");
+  site.edit("acme/device.conf", "1GB", "2GB");
   const edited = site.read("acme/device.conf");
   doesNotMatch(site.run("frond fleet create acme"), /warning/);
   match(site.run("frond fleet create acme --hub 192.0.2.7"), /device.conf has your edits/);
@@ -119,7 +119,7 @@ const withoutPlaces = (options: unknown, ...others: string[]) =>
 const example = (name: string) => readFileSync(repoUrl(`examples/fleet/${name}`), "utf8");
 
 test("examples/fleet has the settings of the generated files", () => {
-  const plan = planOf("acme", { hub: ["a", "b", "c"] });
+  const plan = planOf("acme", { hub: ["a", "b", "c"], subjects: ["telemetry.>"] });
   const hubs = [
     `NAME: a, HOST: a\n${example("hub.conf")}`,
     templates.hubServerConf(plan, { host: "a", member: 1 }, templates.hubConf(plan)),
