@@ -45,7 +45,8 @@ async function sendLive(site: Site, time: number): Promise<void> {
 
 for (const [name, settings, waits] of [
   ["waits for the disk with frond.sync", frondBlock(), true],
-  ["does not wait without it", without("sync"), false],
+  ["waits for the disk by default", "", true],
+  ['does not wait with "interval"', frondBlock().replace(': "always"', ': "interval"'), false],
 ] as const)
   test(`an acknowledgement ${name}`, async (t) => {
     const { site } = await start(t, settings);
