@@ -2,8 +2,16 @@
 import type { OptionsOrigin } from "../config/index.ts";
 import type { DefaultStore } from "./jetstream/slot.ts";
 import type { Logger } from "../leaf/runtime/logger.ts";
+import type { LockedDisk } from "../leaf/spool/slot.ts";
+import type { Disk } from "../storage/index.ts";
 import type { ServerPlatform } from "./node/platform.ts";
 import type { Authenticate } from "./program/authenticate.ts";
+
+/** A test server's replacements for the folders that its options do not name. */
+export interface StandInDisks {
+  readonly streams: Disk;
+  readonly spools: LockedDisk;
+}
 
 export interface ServerDeps {
   /** The program's hook for logins. */
@@ -25,4 +33,5 @@ export interface ServerDeps {
   readonly sharedTokens?: string;
   /** Where file streams go without a `store_dir`; the state directory by default. */
   readonly defaultStore?: DefaultStore;
+  readonly standInDisks?: StandInDisks | undefined;
 }

@@ -3,6 +3,7 @@ import { FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import { type Engine, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
 import type { StreamWatcher } from "../../jetstream/index.ts";
+import type { Disk } from "../../storage/index.ts";
 import type { OperatorMode } from "../accounts/operator.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import type { JetStreamService } from "./service.ts";
@@ -20,8 +21,8 @@ export interface JetStreamServer {
   drive(work: () => void): void;
 }
 
-/** Where file streams are kept if no `store_dir` is given. */
-export type DefaultStore = "state directory" | "broker's folder" | "memory";
+/** Where file streams are kept if no `store_dir` is given. A test server gives a disk in memory. */
+export type DefaultStore = "state directory" | "broker's folder" | "memory" | Disk;
 
 export class JetStreamSlot extends FeatureSlot {
   service: JetStreamService | null = null;

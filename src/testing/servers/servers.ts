@@ -2,9 +2,10 @@
  * Starts servers for a program's tests on free local ports, and stops them afterwards. `after` is
  * your test runner's hook: `after` in `node:test`, or `afterAll` in Vitest and Jest.
  */
-import { startServer, type Server, type StartOptions } from "../../server/index.ts";
+import type { RemoteSnapshot, Server, StartOptions } from "../../server/index.ts";
 import { setTimeout } from "../../transports/timers.ts";
 import { FaultProxy } from "./fault-proxy.ts";
+import { Machine } from "./machine.ts";
 
 /** A generous timeout in milliseconds, so that tests do not fail on a busy machine. */
 const READY_TIMEOUT = 120_000;
@@ -22,6 +23,7 @@ export interface TestLink {
 
 export interface TestLeafOptions {
   readonly hub?: StartOptions | undefined;
+  /** Its first remote without a URL leads to the hub. Without `remotes`, one is added. */
   readonly leaf?: StartOptions | undefined;
 }
 
@@ -30,7 +32,7 @@ export interface TestLeafOptions {
  * `await`, as in CommonJS, await the promise in each test.
  */
 export function testServer(after: After, options: StartOptions = {}): Promise<Server> {
-  return withCleanup(after, (cleanups) => started(cleanups, options));
+  return withCleanup(after, async (cleanups) => (await started(cleanups, options)).server);
 }
 
 /** Starts a fully connected cluster: `const [one, two, three] = await testCluster(after)`. */
@@ -41,8 +43,8 @@ export function testCluster(
   return withCleanup(after, async (cleanups) => {
     const servers: Server[] = [];
     for (let at = 1; at <= size; at++) {
-      const cluster = { name: "test", port: -1, ...options.cluster, routes: servers.slice(0, 1) };
-      servers.push(await started(cleanups, { serverName: `n${at}`, ...options, cluster }));
+      const cluster = { name: "test", port: -1, ...options.cluster, routes: routeToFirst(servers) };
+      servers.push((await started(cleanups, { serverName: `n${at}`, ...options, cluster })).server);
     }
     await Promise.all(
       servers.map((server) => server.ready({ members: size, timeout: READY_TIMEOUT })),
@@ -72,8 +74,10 @@ export function testSuperCluster(
       const gateway = { port: -1, ...options.gateway, name, gateways: [...gateways] };
       while (servers.length < size) {
         const serverName = `${name}n${servers.length + 1}`;
-        const cluster = { port: -1, ...options.cluster, name, routes: servers.slice(0, 1) };
-        servers.push(await started(cleanups, { ...options, serverName, cluster, gateway }));
+        const cluster = { port: -1, ...options.cluster, name, routes: routeToFirst(servers) };
+        servers.push(
+          (await started(cleanups, { ...options, serverName, cluster, gateway })).server,
+        );
       }
       gateways.push({ name, url: servers[0]?.gatewayUrl ?? "" });
       all.push(servers);
@@ -91,7 +95,9 @@ export function testLeaf(
 ): Promise<{ readonly hub: Server; readonly leaf: Server; readonly link: TestLink }> {
   return withCleanup(after, async (cleanups) => {
     const { leafnodes, ...rest } = options.leaf ?? {};
-    const hub = await started(cleanups, { leafnodes: { port: -1 }, ...options.hub });
+    const given = options.hub?.leafnodes;
+    const listener = given?.listen === undefined ? { ...given, port: given?.port ?? -1 } : given;
+    const { server: hub } = await started(cleanups, { ...options.hub, leafnodes: listener });
     const proxy = await FaultProxy.start({ port: Number(new URL(hub.leafUrl).port) });
     cleanups.push(() => proxy.close());
     const remote = {
@@ -100,12 +106,18 @@ export function testLeaf(
       ignoreDiscoveredServers: true,
       reconnectMax: 100,
     };
-    const leaf = await started(cleanups, {
+    const wanted = leafnodes?.remotes ?? [{}];
+    const own = wanted.find(({ url, urls }) => (url ?? urls) === undefined);
+    const remotes = wanted.map((one) =>
+      one === own ? { ...remote, ...one, url: remote.url } : one,
+    );
+    const machine = await started(cleanups, {
       ...rest,
-      leafnodes: { reconnect: 20, remotes: [remote], ...leafnodes },
+      leafnodes: { reconnect: 20, ...leafnodes, remotes },
     });
+    const leaf = machine.server;
     await leaf.ready({ links: true, timeout: READY_TIMEOUT });
-    return { hub, leaf, link: new BreakableLink(leaf, proxy) };
+    return { hub, leaf, link: new BreakableLink(machine, proxy) };
   });
 }
 
@@ -125,17 +137,22 @@ async function withCleanup<T>(after: After, start: (cleanups: Cleanups) => Promi
   return result;
 }
 
-async function started(cleanups: Cleanups, options: StartOptions): Promise<Server> {
-  const server = await startServer(options);
-  cleanups.push(() => server.stop());
-  return server;
+async function started(cleanups: Cleanups, options: StartOptions): Promise<Machine> {
+  const machine = new Machine(options);
+  await machine.start();
+  cleanups.push(() => machine.close());
+  return machine;
 }
 
+/** A URL stays valid after the server has restarted. */
+const routeToFirst = (servers: readonly Server[]): string[] =>
+  servers.slice(0, 1).map(({ routeUrl }) => routeUrl);
+
 class BreakableLink implements TestLink {
-  readonly #leaf: Server;
+  readonly #leaf: Machine;
   readonly #proxy: FaultProxy;
 
-  constructor(leaf: Server, proxy: FaultProxy) {
+  constructor(leaf: Machine, proxy: FaultProxy) {
     this.#leaf = leaf;
     this.#proxy = proxy;
   }
@@ -143,13 +160,15 @@ class BreakableLink implements TestLink {
   async break(): Promise<void> {
     this.#proxy.refuse(true);
     this.#proxy.cut();
-    while (this.#leaf.remotes.list().some(({ state }) => state === "up")) {
+    const isUp = ({ state, url }: RemoteSnapshot): boolean =>
+      state === "up" && url.endsWith(`:${this.#proxy.port}`);
+    while (this.#leaf.server.remotes.list().some(isUp)) {
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
   }
 
   async mend(): Promise<void> {
     this.#proxy.refuse(false);
-    await this.#leaf.ready({ links: true, timeout: READY_TIMEOUT });
+    await this.#leaf.server.ready({ links: true, timeout: READY_TIMEOUT });
   }
 }
