@@ -123,10 +123,10 @@ export class BrokerStatus {
   #send(client: OutgoingClient, filter: Filter, sample: Sample, flags: number): void {
     const { encoder } = this.#account.context;
     const { link } = client;
-    for (const { subject, bytes, valueOf } of topicsOf(filter)) {
+    for (const { subject, valueOf } of topicsOf(filter)) {
       if (link.state !== "active" || link.permissions?.subscribe.denies(subject, "") === true)
         continue;
-      encoder.loadRetained(bytes, "", latin1Bytes(String(valueOf(sample))));
+      encoder.loadRetained(subject, "", latin1Bytes(String(valueOf(sample))));
       encoder.send(client, flags, filter.id);
     }
   }

@@ -5,7 +5,6 @@
  */
 import {
   type Latin1,
-  latin1Bytes,
   type MemoryShare,
   type Millis,
   Sublist,
@@ -71,7 +70,7 @@ export class LocalQueues {
     const { engine, encoder, frames } = this.#store.context;
     const subject = frames.subjectText;
     const queues = new Set(this.#index.match(subject, []));
-    if (queues.size === 0 || !encoder.loadRetained(latin1Bytes(subject), header, payload.copy()))
+    if (queues.size === 0 || !encoder.loadRetained(subject, header, payload.copy()))
       return;
     const queued = { message: encoder.keep(), qos, id: 0 };
     const size = keptSize(queued.message);

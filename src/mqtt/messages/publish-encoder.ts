@@ -11,6 +11,7 @@ import {
   hashBytes,
   isText,
   latin1,
+  type Latin1,
   latin1Bytes,
   type Link,
   Message,
@@ -85,6 +86,8 @@ export class PublishEncoder {
   readonly #payload = new Range();
   /** The last header that was parsed, which all subscribers of a message share. */
   #parsed = { block: "", isStored: false, facts: NO_FACTS };
+  /** Holds a small retained message, because copying is faster than making a view of it. */
+  readonly #scratch = new Slab(new Uint8Array(ARENA_SIZE));
   #arena = new Slab(new Uint8Array(0));
   #arenaUsed = 0;
 
@@ -127,15 +130,22 @@ export class PublishEncoder {
 
   /** Like `load`. Both return false if the message has expired or its subject has no topic. */
   loadRetained(
-    subject: Uint8Array,
+    subject: Latin1,
     header: string,
     payload: Uint8Array,
     deadline?: number,
   ): boolean {
-    this.facts = factsOf(header, true);
+    this.facts = header === "" ? NO_FACTS : factsOf(header, true);
     this.#expires = deadline ?? this.expiryOf(this.facts);
-    this.#payload.set(new Slab(payload), 0, payload.length);
-    return this.#loadSubject(subject, 0, subject.length);
+    const { length } = subject;
+    const scratch = this.#scratch;
+    if (length + payload.length > ARENA_SIZE) {
+      this.#payload.set(new Slab(payload), 0, payload.length);
+      return this.#loadSubject(latin1Bytes(subject), 0, length);
+    }
+    scratch.bytes.set(payload, putText(scratch.bytes, 0, subject));
+    this.#payload.set(scratch, length, length + payload.length);
+    return this.#loadSubject(scratch.bytes, 0, length);
   }
 
   /** Whether the loaded message is within the client's maximum packet size. */

@@ -117,12 +117,12 @@ export class RetainedReplay {
     for (const filter of this.#filters) {
       this.#filters.delete(filter);
       // For `a/#`, the parent topic `a` comes first.
-      for (const { subject } of filter.subs.toReversed()) {
+      for (const sub of filter.subs.toReversed()) {
         yield null;
-        for (const entry of this.#retained.match(subject)) {
-          if (filter.isRemoved) break;
+        for (const entry of this.#retained.match(sub.subject)) {
+          if (sub.closed) break;
           const isWanted =
-            entry?.isCleared === false && this.#deliveries.mayReceive(filter, entry.subject);
+            entry?.isCleared === false && this.#deliveries.maySee(filter, entry.subject);
           yield isWanted ? { filter, entry } : null;
         }
       }

@@ -46,6 +46,12 @@ export function retainedHeader(
   );
 }
 
+/** A header without the lines that only brokers read. It is empty for a message without properties. */
+export function deliveredHeader(header: string): string {
+  const rest = header.replace(/^Nmqtt-R(Topic|Flags|Origin|Source):.*\r\n/gm, "");
+  return rest === headerBlock("") ? "" : rest;
+}
+
 /**
  * Converts a JSON record into the form with headers, and returns any other message unchanged. The
  * record's own subject counts only where the stream has none, because a source may have changed it.

@@ -29,7 +29,7 @@ import type { Publication } from "../messages/publisher.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
 import { NANOS_PER_MILLI, NO_MEMORY, refuse, RETAINED, type Store, type Waiter } from "./store.ts";
 import { type RetainedEntry, RetainedIndex, type RetainedMessage } from "./retained-index.ts";
-import { readRetained, retainedHeader } from "./retained-record.ts";
+import { deliveredHeader, readRetained, retainedHeader } from "./retained-record.ts";
 
 /** How often a broker that reads the retained messages checks whether a failed write holds them back. */
 const DISK_CHECK_INTERVAL = 100;
@@ -237,7 +237,7 @@ export class RetainedMessages implements FeedReader {
       author: isOwn ? detached(latin1ToUtf8(headerValue(header, "Nmqtt-RSource") as Latin1)) : "",
       isCleared,
       expires: isCleared ? 0 : expires,
-      cached: isCleared ? null : message,
+      cached: isCleared ? null : { header: deliveredHeader(header), payload },
       generation: this.#generation,
     };
   }
