@@ -161,10 +161,12 @@ export class ApiCall {
   }
 
   /** The result of a handler that has deleted a stream or a consumer. */
-  deleted(): JsonObject | null {
-    const response = { success: true };
-    if (!this.js.options.syncsFirst) return response;
-    this.js.storage.syncDeletions(() => this.succeed(response));
+  deleted(): null {
+    const outcome = "the deletion is in force, but the files remain, and the next start undoes it";
+    this.js.storage.whenDeleted((error) => {
+      if (error === null) this.succeed({ success: true });
+      else this.fail(apiError("streamDelete", `${error.message}; ${outcome}`));
+    });
     return null;
   }
 

@@ -1,5 +1,5 @@
 /** The folders of streams and consumers: what may be deleted, and how. */
-import { type Disk, StorageError, type StorageHost } from "../../storage/index.ts";
+import { type Completion, type Disk, StorageError, type StorageHost } from "../../storage/index.ts";
 import type { ConsumerChanges } from "./consumer-changes.ts";
 
 /** A deleted store's folder has this prefix until it is removed. */
@@ -7,10 +7,16 @@ export const TRASH_PREFIX = "deleted.";
 /** Marks a draft. It is a file and not a note, so that damage cannot bring it back. */
 export const DRAFT_FILE = "draft";
 
+interface Deletion {
+  /** If not, its files are removed one by one, which may fail. */
+  readonly isRenamed: boolean;
+  readonly waiters: Completion[];
+}
+
 export interface FolderContext {
   readonly host: StorageHost;
-  /** For each deletion that is not synced yet, the callbacks that wait for it. */
-  readonly deletions: Set<(() => void)[]>;
+  /** The deletions that are not synced yet. */
+  readonly deletions: Set<Deletion>;
   /** The folders of deleted stores that could not be renamed, and so still have their own name. */
   readonly leftovers: Map<string, "removing" | "failed">;
   /** Null without a disk. */
@@ -72,33 +78,33 @@ export function discardFolder(context: FolderContext, disk: Disk, folder: string
     if (listFolder(disk, folder).length === 0) return void leftovers.delete(folder);
     // A full disk may refuse the rename, and must not prevent making room.
     const removed = context.busy();
-    const synced = trackDeletion(context);
+    const synced = trackDeletion(context, false);
     leftovers.set(folder, "removing");
     return disk.remove(folder, (failure) => {
       if (failure === null) leftovers.delete(folder);
       else leftovers.set(folder, "failed");
       disk.syncFolder(parent, () => {
-        synced();
+        synced(failure);
         removed();
       });
     });
   }
   leftovers.delete(folder);
   const done = context.busy();
-  const synced = trackDeletion(context);
+  const synced = trackDeletion(context, true);
   disk.syncFolder(parent, () => {
-    synced();
+    synced(null);
     disk.remove(trash, done);
   });
 }
 
 /** Returns the function to call when the deletion is synced. */
-function trackDeletion({ deletions, host }: FolderContext): () => void {
-  const waiters: (() => void)[] = [];
-  deletions.add(waiters);
-  return () => {
-    deletions.delete(waiters);
-    for (const waiter of waiters) host.defer(waiter);
+function trackDeletion({ deletions, host }: FolderContext, isRenamed: boolean): Completion {
+  const deletion: Deletion = { isRenamed, waiters: [] };
+  deletions.add(deletion);
+  return (error) => {
+    deletions.delete(deletion);
+    for (const waiter of deletion.waiters) host.defer(() => waiter(error));
   };
 }
 

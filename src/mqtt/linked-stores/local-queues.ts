@@ -70,8 +70,7 @@ export class LocalQueues {
     const { engine, encoder, frames } = this.#store.context;
     const subject = frames.subjectText;
     const queues = new Set(this.#index.match(subject, []));
-    if (queues.size === 0 || !encoder.loadRetained(subject, header, payload.copy()))
-      return;
+    if (queues.size === 0 || !encoder.loadRetained(subject, header, payload.copy())) return;
     const queued = { message: encoder.keep(), qos, id: 0 };
     const size = keptSize(queued.message);
     const isFull = [...queues].some(({ bytes }) => bytes + size > engine.options.maxPending / 2);

@@ -129,12 +129,7 @@ export class PublishEncoder {
   }
 
   /** Like `load`. Both return false if the message has expired or its subject has no topic. */
-  loadRetained(
-    subject: Latin1,
-    header: string,
-    payload: Uint8Array,
-    deadline?: number,
-  ): boolean {
+  loadRetained(subject: Latin1, header: string, payload: Uint8Array, deadline?: number): boolean {
     this.facts = header === "" ? NO_FACTS : factsOf(header, true);
     this.#expires = deadline ?? this.expiryOf(this.facts);
     const { length } = subject;

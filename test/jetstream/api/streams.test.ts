@@ -214,9 +214,12 @@ test("a name is not used again while its old folder is being removed in place", 
   t.mock.method(h.disk, "remove", (path: string, done: Completion) => {
     h.clock.after(1000, () => remove(path, done));
   });
-  equal(h.api("STREAM.DELETE.S").success, true);
+  const answers = h.subscribe("deleted");
+  h.send("$JS.API.STREAM.DELETE.S", "", "", "deleted");
   equal(h.api("STREAM.CREATE.S", { name: "S" }).error?.err_code, 10049);
-  h.advance(1000);
+  equal(answers.length, 0);
+  h.advance(1100);
+  equal(answers[0]?.json.success, true);
   h.addStream();
   h.publish("s.a");
   h.advance(1000);

@@ -94,6 +94,16 @@ for (const [how, options] of Object.entries(SETTINGS)) {
     equal(h.state("COPY").messages, 4);
   });
 
+  test(`a deletion whose files remain says so, ${how}`, () => {
+    const h = start(options);
+    addConsumer(h);
+    h.disk.isReadOnly = true;
+    for (const request of ["CONSUMER.DELETE.S.C", "STREAM.DELETE.S"])
+      match(errorOf(h.api(request)), /^read-only file system; .* the next start undoes it$/);
+    h.restart({ kill: true });
+    deepEqual([h.state().messages, h.state().consumer_count], [3, 1]);
+  });
+
   test(`a change that is applied but not saved says so, ${how}`, () => {
     const h = start(options);
     addConsumer(h);
