@@ -17,6 +17,7 @@ import { leafRows } from "./leaf.mjs";
 import { messageRows } from "./messages.mjs";
 import { monitoringRows } from "./monitoring.mjs";
 import { mqttRows } from "./mqtt.mjs";
+import { operationRows } from "./operations.mjs";
 import { processRows } from "./process.mjs";
 import { readingRows } from "./readings.mjs";
 import { realFleetRows } from "./real-fleet.mjs";
@@ -53,6 +54,7 @@ export const rows = [
   ...deviceRows,
   ...browserRows,
   ...monitoringRows,
+  ...operationRows,
   ...accountRows,
   ...serviceRows,
   ...hardeningRows,

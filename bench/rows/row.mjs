@@ -17,13 +17,14 @@ import { freePort } from "../lib/servers.mjs";
  *   whileIdle: <T>(wait: () => Promise<T>) => Promise<T>,
  *   skip: (reason: string) => Record<string, number> }} Context
  * @typedef {{ name: string, metrics: Record<string, Metric>, frondOnly?: boolean, mostlyWaits?: boolean,
- *   sidesTogether?: boolean, sharesCore?: boolean, ownsCore?: boolean, usesAllCores?: boolean, idles?: boolean,
+ *   sidesTogether?: boolean, sharesCore?: boolean, ownsCore?: boolean, usesAllCores?: boolean, idles?: boolean, isUsual?: true,
  *   timeoutMs?: number, run: (context: Context) => Promise<Record<string, number>> }} Row
  *   Rows that mostly wait run at the same time, with both sides, after all others. `timeoutMs` replaces
  *   the time limits of a measurement and of each of its loads. A row that `idles` spends minutes in
  *   `whileIdle`, during which other rows run. All its rounds start at the beginning of the run.
  *   With `sidesTogether`, both sides of a light row run at the same time, and no other row does.
  *   With `sharesCore`, their servers also share one core. With `ownsCore`, each side has that core to itself.
+ *   A row that `isUsual` runs without `--all`, although the docs do not show it.
  *   With `usesAllCores`, the sides alternate and nothing is pinned.
  */
 
