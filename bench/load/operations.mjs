@@ -55,7 +55,10 @@ const OPERATIONS = {
     const source = await connect({ port });
     const sink = await wsconnect({
       servers: `ws://127.0.0.1:${otherPort}`,
-      wsFactory: async (url) => ({ socket: /** @type {any} */ (new WebSocket(url)), encrypted: false }),
+      wsFactory: async (url) => ({
+        socket: /** @type {any} */ (new WebSocket(url)),
+        encrypted: false,
+      }),
     });
     const arrivals = sink.subscribe("a")[Symbol.asyncIterator]();
     await sink.flush();

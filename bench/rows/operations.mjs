@@ -26,7 +26,8 @@ function operationRow(title, operation, size, config = () => "") {
     async run(context) {
       const { quick, side } = context;
       const otherPort = await freePort();
-      const start = (/** @type {string} */ store) => context.start(`${store}\n${config(otherPort)}`);
+      const start = (/** @type {string} */ store) =>
+        context.start(`${store}\n${config(otherPort)}`);
       const shape = quick
         ? { size: QUICK_SIZE, warmUpSeconds: 0, seconds: 0 }
         : { size, warmUpSeconds: side.name === "nats-server" ? 0.3 : 3, seconds: 0.5 };
@@ -52,7 +53,15 @@ const pubStart = {
   },
   async run({ start, side, quick }) {
     const { port } = await start("");
-    const pub = [join(side.root, "dist/bin/frond.js"), "-s", `127.0.0.1:${port}`, "pub", "-q", "a", "b"];
+    const pub = [
+      join(side.root, "dist/bin/frond.js"),
+      "-s",
+      `127.0.0.1:${port}`,
+      "pub",
+      "-q",
+      "a",
+      "b",
+    ];
     const median = (/** @type {string[]} */ args) => {
       const times = Array.from({ length: quick ? 1 : STARTS }, () => {
         const before = performance.now();
@@ -73,12 +82,20 @@ export const operationRows = [
   operationRow("/connz of 20 clients", "connz", 20, connz),
   operationRow("/connz of 2,000 clients", "connz", 2000, connz),
   operationRow("a login with TLS", "tlsLogin", 0, () => String(tlsBlocks()[0])),
-  operationRow("WebSocket deflate of 16 KB", "deflate", 16_384,
-    (port) => `websocket { listen: "127.0.0.1:${port}", no_tls: true, compression: true }`),
+  operationRow(
+    "WebSocket deflate of 16 KB",
+    "deflate",
+    16_384,
+    (port) => `websocket { listen: "127.0.0.1:${port}", no_tls: true, compression: true }`,
+  ),
   operationRow("a get of 16 KB", "messageGet", 16_384),
   operationRow("store and read a chunk of 128 KB", "chunks", 131_072),
   operationRow("create and delete a durable consumer", "durableConsumer", 1000),
   operationRow("a stream's info with 50,000 subjects", "streamInfo", 50_000),
-  operationRow("2,000 retained MQTT messages", "retained", 2000,
-    (port) => `server_name: bench\nmqtt { listen: "127.0.0.1:${port}" }`),
+  operationRow(
+    "2,000 retained MQTT messages",
+    "retained",
+    2000,
+    (port) => `server_name: bench\nmqtt { listen: "127.0.0.1:${port}" }`,
+  ),
 ];

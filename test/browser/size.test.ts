@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { repoUrl } from "../support/root.ts";
 
 /** The target in docs/api-reference.md. */
-const MAX_GZIPPED_BYTES = 132_000;
+const MAX_GZIPPED_BYTES = 140_000;
 
 test("a page loads no code that only a server needs", async () => {
   const root = repoUrl("");

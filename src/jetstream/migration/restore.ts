@@ -13,7 +13,7 @@ import {
   type Task,
   writeJson,
 } from "../../core/index.ts";
-import { S2Decoder, utf8ToLatin1, type Latin1, type Millis } from "../../core/index.ts";
+import { ByteWriter, S2Decoder, utf8ToLatin1, type Latin1, type Millis } from "../../core/index.ts";
 import { type Completion, MalformedError, StorageError } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { checkStreamConfig } from "../account/config-check.ts";
@@ -143,6 +143,8 @@ class Restore implements Closable {
   readonly #loader: BackupLoader;
   readonly #archive: ArchiveReader;
   readonly #decoder = new S2Decoder();
+  /** The decoder's output. New buffers would cause full garbage collections. */
+  readonly #plain = new ByteWriter();
   readonly #subscription: Closable;
   readonly #stall: Timer;
   /** Null once the restore has ended, or the draft has become the stream. */
@@ -227,25 +229,20 @@ class Restore implements Closable {
 
   *#load(chunk: Uint8Array, draft: MessageStore): Work {
     for (let rest = chunk; rest.length > 0; rest = rest.subarray(this.#decoder.taken)) {
-      const pieces: Uint8Array[] = [];
-      let size = 0;
+      const plain = this.#plain;
+      const [kept, buffered] = [plain.memory, this.#archive.capacity];
+      plain.length = 0;
       const error = this.#decoder.read(rest, {
-        room: () => (size < WRITE_BYTES ? Infinity : 0),
-        data: (piece) => {
-          size += piece.length;
-          pieces.push(new Uint8Array(piece));
-        },
+        room: () => (plain.length < WRITE_BYTES ? Infinity : 0),
+        data: (piece) => void plain.put(piece),
       });
-      const buffered = this.#archive.capacity;
-      this.#loader.hold(size);
-      for (const piece of pieces) {
-        for (let at = 0; at < piece.length; at += STEP_BYTES) {
-          this.#archive.push(piece.subarray(at, at + STEP_BYTES));
-          effort.steps += STEP_BYTES >> 4;
-          yield;
-        }
+      this.#loader.hold(plain.memory - kept);
+      for (let at = 0; at < plain.length; at += STEP_BYTES) {
+        this.#archive.push(plain.written().subarray(at, at + STEP_BYTES));
+        effort.steps += STEP_BYTES >> 4;
+        yield;
       }
-      this.#loader.hold(this.#archive.capacity - buffered - size);
+      this.#loader.hold(this.#archive.capacity - buffered);
       if (error !== null) throw new MalformedError(error);
       yield* completed((done) => draft.whenCommitted(done));
     }
