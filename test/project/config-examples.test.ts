@@ -23,7 +23,8 @@ function blockPaths({ members }: AnySchema): string[][] {
   );
   return [[], ...below];
 }
-const BLOCKS = blockPaths(OPTIONS);
+/** A remote's `urls` would look like those of a gateway, whose schemes mean something else. */
+const BLOCKS = blockPaths(OPTIONS).filter((path) => !path.includes("gateways"));
 
 /**
  * The warnings for a text, or null if it is not in the configuration language. An example may be a
