@@ -9,6 +9,18 @@
 /** @param {string} title @param {string} line @param {Partial<Figure>} [more] @returns {Figure} */
 const figure = (title, line, more) => ({ title, line, ...more });
 
+/** Frond has its default, and syncs before it acknowledges. */
+const SYNCED_PUBLISHES = ["one at a time", "500 in flight"].flatMap((window) => [
+  figure(
+    `Acknowledged publishes, ${window}, both servers sync`,
+    `JetStream publish, equal safety, ${window}`,
+  ),
+  figure(
+    `Acknowledged publishes, ${window}, defaults: only Frond syncs`,
+    `JetStream publish, each server's default, ${window}`,
+  ),
+]);
+
 /** By the name of the page's section. */
 export const TOPICS = {
   sourcing: [
@@ -152,6 +164,7 @@ export const TOPICS = {
       "JetStream publish one at a time, 120 B, file",
     ),
     figure("Pull and acknowledge from a file stream", "JetStream pull and ack, 120 B, file"),
+    ...SYNCED_PUBLISHES,
   ],
   mqtt: [
     figure("QoS 0, 120 B", "MQTT QoS 0, 120 B", {
@@ -334,6 +347,7 @@ export const HEADLINES = [
     'Publishing 120 B messages to a file stream, `sync_interval: "2m"`',
     "JetStream publish, 120 B, file",
   ),
+  ...SYNCED_PUBLISHES,
   figure(
     "Link bytes per reading, 500 readings a second",
     "spool or sourcing, 500 a second, default linger: bytes",
@@ -384,6 +398,7 @@ export const HEADLINES = [
 /** The headlines that the README repeats. They include each kind of work in which Frond is behind. */
 export const README_LINES = new Set([
   "1:1, 120 B",
+  ...SYNCED_PUBLISHES.map(({ line }) => line),
   "spool or sourcing, 10 a second: bytes",
   "spool or sourcing, 10 a second, linger 1s: bytes",
   "spool or sourcing, backlog of 200,000: time to send",
