@@ -4,8 +4,10 @@
  */
 import { ByteReader } from "../bytes.ts";
 import { StorageError } from "../disk.ts";
+import type { LogState } from "../log-state.ts";
 import type { Mark } from "../mark.ts";
 import { eachRange, type Range } from "../removals.ts";
+import { isSegmentName, MARK_FILE } from "../segment.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteQueue } from "../write-queue.ts";
 
@@ -93,4 +95,14 @@ export class UnwrittenRemovals {
     this.#savedChanges = Math.max(this.#savedChanges, changes);
     return true;
   }
+}
+
+/** On a disk that cannot even overwrite the mark, only this keeps removed records from returning. */
+export function* deleteEmptyQueue(state: LogState, abandon: (done: () => void) => void): Steps {
+  const { disk, index, options } = state;
+  if (options.isQueue !== true || index.count > 0) return;
+  // A retried write would create a deleted file again.
+  yield (done) => abandon(() => done(null));
+  for (const name of [MARK_FILE, ...disk.list(options.folder).filter(isSegmentName).sort()])
+    yield (done) => disk.remove(state.pathOf(name), done);
 }
