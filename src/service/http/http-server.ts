@@ -9,7 +9,7 @@ import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { HttpLimits } from "../options.ts";
 import { originOf } from "./client-address.ts";
-import { isLocal } from "../../transports/address-format.ts";
+import { isLocal } from "../../transports/node/index.ts";
 import { Refusal } from "../refusal.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
 import { plainAddress, ByteWriter, stackOf } from "../../core/index.ts";
