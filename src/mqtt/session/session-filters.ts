@@ -7,6 +7,7 @@
 import { effort, type Latin1, type Millis, type Timer } from "../../core/index.ts";
 import { parseFilter } from "../messages/topic.ts";
 import { REASON } from "../packets/codes.ts";
+import type { Feed } from "../store/feed.ts";
 import type { Backlog } from "../store/session-record.ts";
 import type { Store } from "../store/store.ts";
 import type { Deliveries } from "./deliveries.ts";
@@ -97,6 +98,19 @@ export class SessionFilters {
     filter.storedSize = earlier.storedSize;
     this.#finishing?.delete(earlier);
     this.#watchBacklog(filter);
+  }
+
+  /**
+   * A reconnect must repeat the filter's open deliveries from `feed`, which is null if the session is not stored.
+   * Those of a shared subscription go to the group's other members instead.
+   */
+  unsubscribe(filter: Filter, feed: Feed | null): void {
+    const { lastSent } = this.#owner.deliveries;
+    const taken = Math.max(lastSent, feed?.lastTaken ?? 0);
+    filter.keepBacklog(taken);
+    filter.limitBacklogs(lastSent, taken);
+    if (feed === null || filter.queue !== "" || taken <= feed.floor) filter.backlogs = [];
+    this.remove(filter);
   }
 
   /** A filter with a backlog keeps its place and its part of the size limit. */
