@@ -64,6 +64,14 @@ const INTENDED_RISES: readonly Rise[] = [
     25_000,
     "The hub syncs each command before it acknowledges it, and each delivery before it sends it.",
   ),
+  {
+    since: "1.1.0",
+    workload: "a generated hub with 20 devices",
+    count: "hub bytes written",
+    upTo: 250_000,
+    reason:
+      "A log with many small syncs first fills space with zeros, which makes each sync cheaper.",
+  },
 ].flat();
 
 interface Build {
