@@ -58,16 +58,17 @@ const KINDS = {
 
 export type FollowerName = keyof typeof KINDS;
 
-/** A named consumer needs an origin of 2.14 or later. */
-export function followersOf({ origin }: Scenario): FollowerName[] {
-  const isOld = ["2.10", "2.11", "2.12"].includes(origin);
+/** Such an origin has no named consumers for followers, and its work queues delete what they send. */
+const isOld = ({ origin }: Scenario): boolean => ["2.10", "2.11", "2.12"].includes(origin);
+
+export function followersOf(scenario: Scenario): FollowerName[] {
   return (Object.keys(KINDS) as FollowerName[]).filter(
-    (name) => !isOld || name !== "named consumer",
+    (name) => !isOld(scenario) || name !== "named consumer",
   );
 }
 
 export interface Outcome {
-  /** The numbers that the origin has acknowledged, except those that were deleted with their stream. */
+  /** The numbers that the origin has acknowledged, except those that a deletion or a restore may have taken. */
   readonly due: readonly number[];
   /** The numbers that the target has at the end, in its order. */
   readonly stored: readonly number[];
@@ -77,6 +78,10 @@ export interface Outcome {
   readonly hadStarted: boolean;
   /** What the target's stream info says at the end. */
   readonly error: string;
+  /** A mirror says that it has diverged, after its origin was recreated or restored. It then must stop. */
+  readonly hasDiverged?: boolean;
+  /** A store was restored, and no known limit excuses a loss or a repeat, whatever the previous release does. */
+  readonly mustBeExact?: boolean;
 }
 
 interface Response {
@@ -90,6 +95,7 @@ interface Response {
 export class Copy {
   readonly name: FollowerName;
   hasStarted = false;
+  hasDiverged = false;
   /** The last number that was published. */
   published = 0;
   /** The highest number that the target has had. */
@@ -101,9 +107,11 @@ export class Copy {
   /** By number: the time of each acknowledged publish, and when the target first had that number or a later one. */
   readonly #acknowledged = new Map<number, number>();
   readonly #arrived = new Map<number, number>();
-  /** The ranges of numbers that had not been copied when their stream was deleted. */
+  /** The ranges of numbers that a deleted stream or a restored store may have taken with it. */
   readonly #deleted: { after: number; last: number }[] = [];
   #hadStarted = false;
+  #mayDiverge = false;
+  #wasRestored = false;
 
   constructor(
     name: FollowerName,
@@ -119,7 +127,7 @@ export class Copy {
   }
 
   get hasCaughtUp(): boolean {
-    return this.#due().every((number) => number <= this.newestArrived);
+    return this.hasDiverged || this.#due().every((number) => number <= this.newestArrived);
   }
 
   async createOrigin(seconds = RETRY_TIMEOUT): Promise<void> {
@@ -145,11 +153,28 @@ export class Copy {
   async recreateOrigin(): Promise<void> {
     const range = { after: this.newestArrived, last: Infinity };
     this.#deleted.push(range);
+    this.#mayDiverge = true;
     await retried(this.#origin, `STREAM.DELETE.${this.#kind.stream}`, undefined, {
       expected: NO_STREAM,
     });
     await this.createOrigin();
     range.last = this.published;
+  }
+
+  /**
+   * Returns the function to call after the restore. An origin loses what it has stored since the copy.
+   * A target loses only what it has confirmed to a work queue, and fetches the rest again.
+   */
+  storeIsCopied(side: "origin" | "target"): () => void {
+    const range = { after: this.newestArrived, last: Infinity };
+    if (side === "origin" || this.#isWorkQueue) this.#deleted.push(range);
+    this.#mayDiverge ||= side === "origin";
+    this.#wasRestored = true;
+    return () => (range.last = this.published);
+  }
+
+  get #isWorkQueue(): boolean {
+    return this.name === "work queue" || this.name === "named consumer";
   }
 
   /** The name of the member that leads the origin stream, if one answers. */
@@ -182,6 +207,10 @@ export class Copy {
   /** Notes the time of the target's newest message. */
   async poll(): Promise<void> {
     const { stream, prefix } = this.#kind;
+    if (this.#mayDiverge) {
+      const { mirror } = await call(this.#target, `STREAM.INFO.${stream}`);
+      this.hasDiverged = mirror?.error?.description.includes("has diverged") === true;
+    }
     const body = { last_by_subj: `${prefix}.n.*` };
     const { message } = await call(this.#target, `STREAM.MSG.GET.${stream}`, body);
     if (message === undefined) return;
@@ -210,7 +239,9 @@ export class Copy {
     }
     const { mirror, sources } = await retried(this.#target, `STREAM.INFO.${stream}`);
     const error = (mirror ?? sources?.[0])?.error?.description ?? "";
-    return { due, stored, delays, hadStarted: this.#hadStarted, error };
+    const hasDiverged = this.#mayDiverge && error.includes("has diverged");
+    const mustBeExact = this.#wasRestored && !(this.#isWorkQueue && isOld(this.#scenario));
+    return { due, stored, delays, hadStarted: this.#hadStarted, error, hasDiverged, mustBeExact };
   }
 
   #due(): number[] {

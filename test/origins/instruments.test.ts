@@ -20,6 +20,14 @@ function outcome(stored: number[], delays: Record<number, number> = {}): Outcome
   };
 }
 
+test("after a restore any loss counts, and only a mirror with a cause may diverge", () => {
+  const lossy = outcome(without(5));
+  deepEqual(regressionsOf(lossy, { ...lossy, mustBeExact: true }), ["loses"]);
+  const stopped = { ...outcome(without(20)), error: "the mirror has diverged" };
+  deepEqual(regressionsOf(outcome(ALL), { ...stopped, hasDiverged: true }), []);
+  deepEqual(regressionsOf(outcome(without(20)), stopped), ["stops"]);
+});
+
 test("a loss, a repeat and a stop count only if the previous release lacks them", () => {
   const flawed = { loses: without(5), repeats: [...ALL, 20], stops: without(20) };
   for (const [defect, stored] of Object.entries(flawed)) {

@@ -130,7 +130,7 @@ async function publishThroughFaults(
     await Promise.all(caused);
     await catchUp();
     const last = number;
-    const goesOn = (copy: Copy): boolean => copy.newestArrived > last;
+    const goesOn = (copy: Copy): boolean => copy.newestArrived > last || copy.hasDiverged;
     if (await eachSecond(TO_GO_ON, () => publishUnless(copies.every(goesOn)))) await catchUp();
     else await Promise.all([...publishes, sleep(3000)]);
   } finally {
@@ -165,6 +165,14 @@ async function cause(
     }
     case "recreated streams":
       return Promise.all(copies.map((copy) => copy.recreateOrigin()));
+    case "restored store": {
+      const server = fault.side === "origin" ? origins[0] : target;
+      const restored = copies.map((copy) => copy.storeIsCopied(fault.side));
+      await server?.copyStore();
+      await sleep(seconds * 1000);
+      await server?.restoreStore();
+      return restored.forEach((done) => done());
+    }
     case "lost leader": {
       if (fault.how === "steps down") return Promise.all(copies.map((copy) => copy.stepDown()));
       const name = await copies[0]?.leader();

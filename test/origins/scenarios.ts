@@ -26,7 +26,9 @@ type Cause =
   | { kind: "reset"; link: LinkName; ends: "both" | "dialler" | "listener" }
   | { kind: "restart"; side: Side; signal: "SIGKILL" | "SIGTERM" }
   | { kind: "lost leader"; how: "killed" | "frozen" | "steps down" }
-  | { kind: "recreated streams" };
+  | { kind: "recreated streams" }
+  /** The store is copied when the fault begins, and put back when it ends. */
+  | { kind: "restored store"; side: Side };
 
 /** Both times are in seconds. */
 export type Fault = Cause & { at: number; seconds: number };
@@ -73,8 +75,16 @@ export function scenarioOf(seed: number): Scenario {
     visitor: random.pick(["none", "none", "origin", "target"]),
     roundTrip: random.pick([2, 20, 100, 600]),
     leader: random.below(3),
-    faults: faultsOf(forFaults, place),
+    faults: withRestore(new Random(seed).part(2), place, faultsOf(forFaults, place)),
   };
+}
+
+/** A restore has a generator of its own, so that it changes no other fault of a seed. */
+function withRestore(random: Random, place: Place, faults: Fault[]): Fault[] {
+  if (!random.chance(0.25) || faults.some(({ kind }) => kind === "recreated streams")) return faults;
+  const side = isCluster(place) ? "target" : random.pick(["origin", "origin", "target"] as const);
+  const [at, seconds] = [2.5 + random.below(6), random.between(3, 15)];
+  return [...faults, { kind: "restored store", side, at, seconds }];
 }
 
 function faultsOf(random: Random, place: Place): Fault[] {

@@ -1,7 +1,7 @@
 /** A server's process, which can be restarted and frozen, and clients of it. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -48,9 +48,21 @@ export class ServerProcess {
     await this.#spawn();
   }
 
-  restart(signal: NodeJS.Signals, seconds: number): Promise<void> {
+  copyStore(): Promise<void> {
+    return this.restart("SIGTERM", 0, () => cpSync(this.#dir, `${this.#dir}.copy`, { recursive: true }));
+  }
+
+  restoreStore(): Promise<void> {
+    return this.restart("SIGTERM", 0, () => {
+      rmSync(this.#dir, { recursive: true });
+      renameSync(`${this.#dir}.copy`, this.#dir);
+    });
+  }
+
+  restart(signal: NodeJS.Signals, seconds: number, meanwhile = (): void => {}): Promise<void> {
     return (this.#turn = this.#turn.then(async () => {
       await this.#stop(signal);
+      if (!this.#isClosed) meanwhile();
       await sleep(seconds * 1000);
       await this.#spawn();
     }));

@@ -20,7 +20,7 @@ export function defectsOf(outcome: Outcome): Defect[] {
   const defects: Defect[] = [];
   if (lostOf(outcome) > 0) defects.push("loses");
   if (stored.some((number, i) => number <= (stored[i - 1] ?? 0))) defects.push("repeats");
-  if (due.some((number) => number > newest)) defects.push("stops");
+  if (outcome.hasDiverged !== true && due.some((number) => number > newest)) defects.push("stops");
   return defects;
 }
 
@@ -28,6 +28,8 @@ export function defectsOf(outcome: Outcome): Defect[] {
 export function regressionsOf(before: Outcome, after: Outcome): Defect[] {
   const known = new Set(defectsOf(before));
   if (lostOf(after) > 2 * lostOf(before) + NEIGHBOURS) known.delete("loses");
+  if (after.mustBeExact === true) for (const defect of ["loses", "repeats"] as const) known.delete(defect);
+  if (after.error.includes("has diverged")) known.delete("stops");
   if (before.hadStarted && !after.hadStarted) known.delete("stops");
   const defects = defectsOf(after).filter((defect) => !known.has(defect));
   return extraDelay(before, after) > MAX_EXTRA_DELAY ? [...defects, "resumes later"] : defects;

@@ -36,7 +36,7 @@ export class Machine {
   crash(): Promise<void> {
     const { inner } = this.server;
     const closed = inner.listeners.close();
-    for (const { id } of [...inner.engine.links.values()]) inner.hub.get(id)?.wire.destroy();
+    for (const { id } of Array.from(inner.engine.links.values())) inner.hub.get(id)?.wire.destroy();
     this.#disks = new TestDisks(this.#disks);
     for (const remote of inner.remotes.all) remote.stop("Server Shutdown", true);
     return Promise.all([closed, this.server.stop()]).then(() => {});

@@ -102,7 +102,10 @@ test("a work queue loses nothing if it is restored twice from a copy that lacks 
 test("a recreated origin with the times of the old one is copied whole", () => {
   const pair = new Pair("source", { max_msgs: 3 });
   const began = pair.origin.date;
-  for (const word of "abcdef") (pair.put(word), pair.pass(1000));
+  for (const word of "abcdef") {
+    pair.put(word);
+    pair.pass(1000);
+  }
   pair.apart(() => {
     pair.origin.setClock(began + 500 - pair.origin.date);
     pair.recreate({ max_msgs: 3 });
@@ -215,7 +218,7 @@ for (const kind of ["mirror", "source"]) {
       for (let step = 0; step < 15; step++) {
         const change = (): void => {
           for (let left = random.below(4); left > 0; left--)
-            pair.put(`${random.pick([..."aabc"])}${++seq}`);
+            pair.put(`${random.pick(["a", "a", "b", "c"])}${++seq}`);
           disturb(pair, random, seq);
         };
         pair.apart(change, random.pick([0, 300, 4000]));
