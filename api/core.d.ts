@@ -38,7 +38,7 @@ interface S2Platform {
 declare class S2Encoder {
     #private;
     mode: CompressionMode;
-    constructor(mode: CompressionMode, platform?: S2Platform);
+    constructor(mode: CompressionMode, platform?: Partial<S2Platform>);
     /**
      * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
      * frames, so the frames must not change until they are sent.

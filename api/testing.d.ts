@@ -12,6 +12,7 @@ interface TestLink {
 }
 interface TestLeafOptions {
     readonly hub?: StartOptions | undefined;
+    /** Its first remote without a URL leads to the hub. Without `remotes`, one is added. */
     readonly leaf?: StartOptions | undefined;
 }
 /**
@@ -37,6 +38,17 @@ declare function testLeaf(after: After, options?: TestLeafOptions): Promise<{
     readonly leaf: Server;
     readonly link: TestLink;
 }>;
+
+/**
+ * Ends a test server as `kill -9` would: its connections break, and it loses what it has not written.
+ * Only a folder that you have named gets an orderly stop's writes.
+ */
+declare function crashServer(server: Server): Promise<void>;
+/**
+ * Stops a test server unless it has crashed, and returns its next run. That has the first options, the same
+ * ports, and the file streams and spools of the last run.
+ */
+declare function restartServer(server: Server): Promise<Server>;
 
 interface FaultProxyOptions {
     /** The port of the target server. */
@@ -124,7 +136,7 @@ interface VirtualMessage {
 /** Creates a connected system: `const { members, leaves, run } = virtualCluster({ leaves: 2 })`. */
 declare function virtualCluster(options?: VirtualClusterOptions): VirtualCluster;
 
-export { FaultProxy, testCluster, testLeaf, testServer, testSuperCluster, virtualCluster };
+export { FaultProxy, crashServer, restartServer, testCluster, testLeaf, testServer, testSuperCluster, virtualCluster };
 export type {
   After,
   FaultProxyOptions,

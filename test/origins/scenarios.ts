@@ -81,7 +81,8 @@ export function scenarioOf(seed: number): Scenario {
 
 /** A restore has a generator of its own, so that it changes no other fault of a seed. */
 function withRestore(random: Random, place: Place, faults: Fault[]): Fault[] {
-  if (!random.chance(0.25) || faults.some(({ kind }) => kind === "recreated streams")) return faults;
+  if (!random.chance(0.25) || faults.some(({ kind }) => kind === "recreated streams"))
+    return faults;
   const side = isCluster(place) ? "target" : random.pick(["origin", "origin", "target"] as const);
   const [at, seconds] = [2.5 + random.below(6), random.between(3, 15)];
   return [...faults, { kind: "restored store", side, at, seconds }];

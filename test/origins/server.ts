@@ -49,7 +49,9 @@ export class ServerProcess {
   }
 
   copyStore(): Promise<void> {
-    return this.restart("SIGTERM", 0, () => cpSync(this.#dir, `${this.#dir}.copy`, { recursive: true }));
+    return this.restart("SIGTERM", 0, () =>
+      cpSync(this.#dir, `${this.#dir}.copy`, { recursive: true }),
+    );
   }
 
   restoreStore(): Promise<void> {

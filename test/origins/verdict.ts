@@ -28,7 +28,8 @@ export function defectsOf(outcome: Outcome): Defect[] {
 export function regressionsOf(before: Outcome, after: Outcome): Defect[] {
   const known = new Set(defectsOf(before));
   if (lostOf(after) > 2 * lostOf(before) + NEIGHBOURS) known.delete("loses");
-  if (after.mustBeExact === true) for (const defect of ["loses", "repeats"] as const) known.delete(defect);
+  if (after.mustBeExact === true)
+    for (const defect of ["loses", "repeats"] as const) known.delete(defect);
   if (after.error.includes("has diverged")) known.delete("stops");
   if (before.hadStarted && !after.hadStarted) known.delete("stops");
   const defects = defectsOf(after).filter((defect) => !known.has(defect));
