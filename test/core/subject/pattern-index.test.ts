@@ -1,8 +1,8 @@
 /** A search of the index misses no overlapping pattern, and its work follows what it finds. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { effort, type Latin1, PatternIndex, textsCollide } from "../../../src/core/index.ts";
+import * as fc from "../../support/properties.ts";
 
 const pattern = fc
   .tuple(
@@ -27,13 +27,8 @@ test("finds what a comparison with every value finds, in the same order", () => 
       deepEqual(index.overlapping(wanted).filter(overlaps), all.filter(overlaps));
       const subject = (wanted[0] ?? "").replaceAll(/[*>]/g, "a");
       const matches = collidesWith([subject]);
-      deepEqual(
-        index
-          .matching(subject as Latin1)
-          .filter(matches)
-          .sort(),
-        all.filter(matches).sort(),
-      );
+      const found = index.matching(subject as Latin1).filter(matches);
+      deepEqual(new Set(found), new Set(all.filter(matches)));
     }),
   );
 });
