@@ -7,9 +7,6 @@ import type { Origin } from "./origin.ts";
 import { type ConsumerRequest, PEEK_GROUP, readResponse, type RemoteConsumer } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
 
-/** At a sequence, after a time, or after the origin's last sequence. */
-export type PeekStart = { readonly seq: number } | { readonly after: number } | "end";
-
 export interface Peeked extends Pick<RemoteConsumer, "startsAfter" | "searchesByTime"> {
   /** The first message from the start on that matches the follower's filters. */
   readonly message: Stamp | null;

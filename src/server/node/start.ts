@@ -1,11 +1,11 @@
 /** Checks a program's options, and starts its server. */
 import { mistakeWarnings, refuseIdleProtections } from "../../config/index.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
-import { nodeHost } from "../node/host.ts";
+import { nodeHost } from "./host.ts";
 import type { StandInDisks } from "../server-deps.ts";
 import { FrondServer } from "../server.ts";
-import { checkStart, type StartOptions } from "./start-options.ts";
-import { WarningLog } from "./warning-log.ts";
+import { checkStart, type StartOptions } from "../program/start-options.ts";
+import { WarningLog } from "../program/warning-log.ts";
 
 export async function startInner(
   options: StartOptions,
