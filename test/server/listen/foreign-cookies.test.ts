@@ -1,5 +1,5 @@
-/** A hook gets a browser's cookies only from the application's own pages. */
-import { deepEqual } from "node:assert/strict";
+/** A browser's cookies reach a hook, or log a client in, only from the application's own pages. */
+import { deepEqual, equal } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -45,4 +45,29 @@ for (const [name, headers, rules, getsCookie] of [
     // The port refuses a page that is not listed before it asks the hook.
     const calls = rules === LISTED && !getsCookie ? 1 : 2;
     deepEqual(seen, Array.from({ length: calls }).fill(getsCookie));
+  });
+
+for (const [origin, host, rules, logsIn] of [
+  ["https://nats.example.test", "nats.example.test", {}, true],
+  ["https://app.example.test", "nats.example.test:8443", {}, true],
+  ["https://example.test", "nats.example.test", {}, true],
+  ["https://app.example.test", "example.test", {}, true],
+  ["https://app.test", "nats.example.test", LISTED, true],
+  ["https://other.test", "nats.example.test", {}, false],
+  ["https://other.test", "example.test", {}, false],
+  ["https://other.test.", "example.test.", {}, false],
+  ["https://not-example.test", "nats.example.test", {}, false],
+  ["http://10.0.0.1", "127.0.0.1", {}, false],
+  ["null", "nats.example.test", {}, false],
+] as const)
+  test(`token_cookie ${logsIn ? "admits" : "refuses"} the page ${origin} at ${host}`, async (t) => {
+    const { server } = await start(t, {
+      authorization: { token: "7" },
+      websocket: { port: -1, noTls: true, tokenCookie: "id", ...rules },
+    });
+    const headers = { origin, host, cookie: "id=7" };
+    const peer = dialWebSocket(t, server.websocketUrl, { headers });
+    peer.send("CONNECT {}\r\nPING\r\n");
+    await peer.until(/PONG|Authorization Violation/);
+    equal(peer.received.includes("PONG"), logsIn);
   });
