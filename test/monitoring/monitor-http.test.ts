@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import dns from "node:dns/promises";
 import { request } from "node:http";
 import { request as secureRequest } from "node:https";
+import { syncBuiltinESMExports } from "node:module";
 import { connect } from "node:net";
 import { test, type TestContext } from "node:test";
 import type { LogLevel } from "../../src/core/index.ts";
@@ -119,6 +121,20 @@ test("a loopback port serves its own endpoints and the dashboard only under know
     assert.deepEqual(await statuses(port, own, headers), [200], JSON.stringify(headers));
   const open = await start(t, { ...options, host: "0.0.0.0" });
   assert.deepEqual(await statuses(open.port, own, foreign), [200]);
+});
+
+test("a loopback port knows the name that it is bound to", async (t) => {
+  const { mock } = t.mock.method(dns, "lookup", () =>
+    Promise.resolve([{ address: "127.0.0.1", family: 4 }]),
+  );
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  const { port } = await start(t, { host: "pump.test" });
+  assert.equal((await ask(port, "/linkz", "GET", { Host: `pump.test:${port}` })).status, 200);
+  assert.equal((await ask(port, "/linkz", "GET", { Host: "other.test" })).status, 403);
 });
 
 test("all methods get the same response, and HEAD has no body", async (t) => {
@@ -253,8 +269,9 @@ slowTest("over TLS it answers without a client certificate, and logs what is no 
   const monitor = await start(t, { tls: () => tls });
   assert.deepEqual(monitor.lines, [`notice Starting https monitor on 127.0.0.1:${monitor.port}`]);
   const status = await new Promise((resolve, reject) => {
-    const to = { host: "127.0.0.1", port: monitor.port, path: "/varz", agent: false };
-    secureRequest({ ...to, rejectUnauthorized: false }, (response) => {
+    const to = { host: "127.0.0.1", port: monitor.port, path: "/linkz", agent: false };
+    // DNS rebinding cannot pass TLS, so any name reaches Frond's own endpoints.
+    secureRequest({ ...to, headers: { Host: "ops.test" }, rejectUnauthorized: false }, (response) => {
       response.resume();
       resolve(response.statusCode);
     })

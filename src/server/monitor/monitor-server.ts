@@ -211,8 +211,10 @@ const UNKNOWN_HOST =
 /** A port that only this machine reaches has no other names, unless a foreign page has pointed its own at it. */
 function isRebound(options: Listening, endpoint: string, request: IncomingMessage): boolean {
   if (!options.isLoopback || !(isOwnEndpoint(endpoint) || isDashboardPath(endpoint))) return false;
-  // Every browser sends the header.
-  return request.headers.host !== undefined && !isKnownHost(request, options.hosts());
+  // Every browser sends the header, and accepts no certificate of this server for a foreign name.
+  if (request.headers.host === undefined || options.tls !== null) return false;
+  // `frond links -c FILE` asks under the name that the port is bound to.
+  return !isKnownHost(request, [options.host, ...options.hosts()]);
 }
 
 function handle(
