@@ -63,6 +63,7 @@ test("what admits no stranger by accident is accepted", () => {
     `authorization { token: t }, ${listener("mqtt", 'authorization { token: "" }')}`,
     `authorization ${ANN}, authorization { token: t }`,
     `${listener("leafnodes", `authorization ${ANN}`)}, leafnodes { remotes: [] }`,
+    listener("cluster", 'routes: ["nats-routes://peer:1", "routes://peer:2"]'),
     permitted("publish: [], allow_responses: true"),
     permitted('publish { allow: [], deny: ">" }, subscribe { deny: [] }'),
     permitted('publish: "telemetry/#", subscribe { deny: "tcp/ip" }'),

@@ -271,10 +271,13 @@ slowTest("over TLS it answers without a client certificate, and logs what is no 
   const status = await new Promise((resolve, reject) => {
     const to = { host: "127.0.0.1", port: monitor.port, path: "/linkz", agent: false };
     // DNS rebinding cannot pass TLS, so any name reaches Frond's own endpoints.
-    secureRequest({ ...to, headers: { Host: "ops.test" }, rejectUnauthorized: false }, (response) => {
-      response.resume();
-      resolve(response.statusCode);
-    })
+    secureRequest(
+      { ...to, headers: { Host: "ops.test" }, rejectUnauthorized: false },
+      (response) => {
+        response.resume();
+        resolve(response.statusCode);
+      },
+    )
       .on("error", reject)
       .end();
   });

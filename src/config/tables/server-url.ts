@@ -44,6 +44,7 @@ function splitUserinfo(userinfo: string | undefined): [(string | null)?, string?
   }
 }
 
-/** Whether a URL's scheme names TLS: `tls` and `wss`, but also `https`, `ssl`, `mqtts` or `nats+tls`. */
+/** Whether a URL's scheme names TLS: `tls` and `wss`, but also `https`, `ssl`, `mqtts` or `nats+tls`. A plural does not. */
 export const asksForTls = (scheme: string): boolean =>
-  /s$|ssl|tls|secure/.test(scheme) && !/(?:^|\W)(?:nats|ws)$/.test(scheme);
+  /s$|ssl|tls|secure/.test(scheme) &&
+  !/(?:^|\W)(?:nats|ws)$|^(?:nats\W)?(?:route|gateway|leafnode)s$/.test(scheme);
