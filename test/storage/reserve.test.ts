@@ -134,6 +134,28 @@ test("a write that the device has dropped does not hide the synced records after
   deepEqual([it.texts(), it.log.lost.seqs], [[...texts, "kept"], [201]]);
 });
 
+test("a filler's header before intact frames is cleared, because 1.1.0 would skip them", () => {
+  const { it, texts, path, size } = busyLog();
+  const before = contentOf(it, path).subarray(size, size + 120);
+  it.append("missing".padEnd(100), "arrived");
+  it.log.flush();
+  it.crash(() => overwrite(it, path, size, before));
+  syncEach(it, ["synced"]);
+  it.crash(() => it.disk.powerOff());
+  deepEqual([...contentOf(it, path).subarray(size, size + 20)], new Array(20).fill(0));
+  deepEqual([it.texts(), it.log.lost.seqs], [[...texts, "arrived", "synced"], [201]]);
+});
+
+test("a replaced record stays if its successor is missing and the filler is intact", () => {
+  const { it, texts, path, size } = busyLog();
+  const filler = contentOf(it, path).subarray(size);
+  it.append("x".repeat(filler.length - 20));
+  it.log.remove(200);
+  it.log.flush();
+  it.crash(() => overwrite(it, path, size, filler));
+  deepEqual(it.texts(), texts);
+});
+
 test("a flipped bit or a bad sector in the unused space loses nothing", () => {
   for (const fault of ["flipBit", "breakSector"] as const) {
     const { it, texts, path } = busyLog(600);
