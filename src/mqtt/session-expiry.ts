@@ -11,8 +11,8 @@ import type { AccountBroker } from "./account-broker.ts";
 import { StoreError } from "./errors.ts";
 import { headerBlock } from "./messages/headers.ts";
 import { NEVER } from "./packets/connect.ts";
-import { encodeRecord, parseRecord, type SessionRecord } from "./store/session-record.ts";
-import { ITEM_BYTES, SESSIONS, type Store } from "./store/store.ts";
+import { encodeRecord, parseRecord, type SessionRecord, writerLine, writerOf } from "./store/session-record.ts";
+import { ITEM_BYTES, SESSIONS, type Store, type StoredMessage } from "./store/store.ts";
 
 const RETRY_DELAY: Millis = 60_000;
 
@@ -64,17 +64,17 @@ export class SessionExpiry {
     if (this.#countdowns.delete(key)) this.#memory.release(ITEM_BYTES);
   }
 
-  /** `seq` is the sequence of the record. */
-  hasExpired(key: string, record: SessionRecord, seq: number): boolean {
+  /** `stored` is the message that holds the record. */
+  hasExpired(key: string, record: SessionRecord, stored: StoredMessage): boolean {
     const { expiry, closed } = record;
     const { engine, host } = this.#store.context;
     if (expiry === 0 || expiry === NEVER) return expiry === 0;
     const countdown = this.#countdowns.get(key);
     // A running timer does not depend on the date, wherever the store is.
-    if (countdown !== undefined && this.#isOwn(record)) return countdown.deadline <= engine.now;
+    if (countdown !== undefined && this.#isOwn(stored)) return countdown.deadline <= engine.now;
     if (closed !== null)
-      return this.#store.deadlineOf(SESSIONS, seq, closed + expiry * 1000) <= engine.now;
-    return this.#wasInterrupted(record) && host.started + expiry * 1000 <= engine.now;
+      return this.#store.deadlineOf(SESSIONS, stored.seq, closed + expiry * 1000) <= engine.now;
+    return this.#wasInterrupted(record, stored) && host.started + expiry * 1000 <= engine.now;
   }
 
   /** Starts the intervals of the sessions that were connected when this server crashed. Only a local store can be searched. */
@@ -108,12 +108,13 @@ export class SessionExpiry {
     const stored = yield* store.load(SESSIONS, subject);
     if (stored === null || this.#account.holders.has(key)) return;
     const record = parseRecord(stored.payload);
-    if (!this.#wasInterrupted(record) || this.#countdowns.has(key)) return;
+    if (!this.#wasInterrupted(record, stored) || this.#countdowns.has(key)) return;
     const closed = Math.floor(engine.world.date(engine.now) - (engine.now - host.started));
-    const payload = encodeRecord({ ...record, ...store.writer, closed });
+    const payload = encodeRecord({ ...record, closed });
     // The client may connect to another server meanwhile.
-    const condition = headerBlock(`Nats-Expected-Last-Subject-Sequence:${stored.seq}\r\n`);
-    const save = store.save(subject, condition, payload, closed + record.expiry * 1000);
+    const condition = `Nats-Expected-Last-Subject-Sequence:${stored.seq}\r\n`;
+    const header = headerBlock(writerLine(store.writer) + condition);
+    const save = store.save(subject, header, payload, closed + record.expiry * 1000);
     yield* this.begin(key, record, host.started, save);
   }
 
@@ -132,16 +133,18 @@ export class SessionExpiry {
     const stored = yield* this.#store.load(SESSIONS, this.#store.sessionPrefix + key);
     if (this.#countdowns.get(key) !== countdown) return;
     // The stream may already have removed the record by its TTL.
-    if (stored === null || this.#isOwn(parseRecord(stored.payload)))
+    if (stored === null || this.#isOwn(stored))
       yield* this.#account.erase(key, countdown.consumer, true);
   }
 
-  #wasInterrupted(record: SessionRecord): boolean {
-    return record.closed === null && this.#isOwn(record) && record.run !== this.#store.writer.run;
+  #wasInterrupted({ closed }: SessionRecord, stored: StoredMessage): boolean {
+    const isOfThisRun = writerOf(stored.header)?.run === this.#store.writer.run;
+    return closed === null && this.#isOwn(stored) && !isOfThisRun;
   }
 
   /** A record of 1.1.0 names no server. Without links, no other server can have written it. */
-  #isOwn({ server }: SessionRecord): boolean {
+  #isOwn({ header }: StoredMessage): boolean {
+    const server = writerOf(header)?.server;
     const { writer, context } = this.#store;
     return server === undefined ? !context.host.hasLinks : server === writer.server;
   }

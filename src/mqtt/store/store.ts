@@ -4,6 +4,7 @@
  */
 import { Turns } from "../turns.ts";
 import { type Answer, answerOf } from "./answers.ts";
+import type { Writer } from "./session-record.ts";
 import { StoreError, StoreFull } from "../errors.ts";
 import {
   type Account,
@@ -120,8 +121,8 @@ export class Store {
   readonly rules: LinkRules;
   /** Orders the changes of each session's filters. */
   readonly filterChanges = new Turns<object>();
-  /** Names this broker in the session records that it writes. See `SessionRecord`. */
-  readonly writer: { readonly server: string; readonly run: string };
+  /** Names this broker in the session records that it writes. */
+  readonly writer: Writer;
   /** Tells this store from others, and from an earlier one whose sequences no longer apply. */
   identity = "";
   /** The subjects of session records. They keep the domain that the stream was created in. */

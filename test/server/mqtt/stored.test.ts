@@ -61,8 +61,6 @@ test("a record of format version 1 may have backlogs and ended filters", async (
     ...JSON.parse(RECORD),
     filters: [{ ...filter, filter: "lowered" }],
     ended: [{ ...filter, filter: "removed", at: 0 }],
-    server: "",
-    run: "EARLIER",
   };
   const text = JSON.stringify(record);
   assert.deepEqual(filtersOf(parseRecord(Buffer.from(text))), [...record.ended, ...record.filters]);
