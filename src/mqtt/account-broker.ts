@@ -185,7 +185,10 @@ export class AccountBroker implements Waiter {
     const stored = yield* this.#loadSession(key);
     const record = stored === null ? null : parseRecord(stored.payload);
     const continues =
-      stored !== null && record !== null && !cleanStart && !this.expiry.hasExpired(key, record, stored);
+      stored !== null &&
+      record !== null &&
+      !cleanStart &&
+      !this.expiry.hasExpired(key, record, stored);
     // A delayed will is due when its session ends, and is void if the session continues.
     if (!continues) {
       this.wills.publishNow(key);

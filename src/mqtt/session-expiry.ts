@@ -11,7 +11,13 @@ import type { AccountBroker } from "./account-broker.ts";
 import { StoreError } from "./errors.ts";
 import { headerBlock } from "./messages/headers.ts";
 import { NEVER } from "./packets/connect.ts";
-import { encodeRecord, parseRecord, type SessionRecord, writerLine, writerOf } from "./store/session-record.ts";
+import {
+  encodeRecord,
+  parseRecord,
+  type SessionRecord,
+  writerLine,
+  writerOf,
+} from "./store/session-record.ts";
 import { ITEM_BYTES, SESSIONS, type Store, type StoredMessage } from "./store/store.ts";
 
 const RETRY_DELAY: Millis = 60_000;

@@ -48,3 +48,9 @@ test("the line applies only to its own file", () => {
   const host = memoryHost({ "a.conf": `${LINE}include b.conf`, "b.conf": device("5s") });
   equal(loadConfig(host, "a.conf").options.jetstream.syncInterval, 5000);
 });
+
+test("the line leaves a variable and metadata with the name sync alone", () => {
+  deepEqual(intervalsOf(`${LINE}sync: 5s\n${device("$sync")}`), [5000, 5000]);
+  const { serverMetadata } = load(`${LINE}server_metadata { sync: "5s" }`).options;
+  deepEqual({ ...serverMetadata }, { sync: "5s" });
+});

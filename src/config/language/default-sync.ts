@@ -5,13 +5,15 @@
  */
 import type { ConfigValue } from "./value.ts";
 
-/** In a file with this line, `sync: 5s` and `sync_interval: 5s` count as not written. */
+/** In a file with this line, a spool's `sync: 5s` and JetStream's `sync_interval: 5s` count as not written. */
 export const DEFAULT_SYNC_LINE = "# frond: default sync";
 
 const LINE = new RegExp(`^${DEFAULT_SYNC_LINE}\\s*$`, "m");
 
 export const asksForDefaultSync = (text: string): boolean => LINE.test(text);
 
-/** Any other value is the user's own choice. */
-export const isFallbackSync = (key: string, value: ConfigValue): boolean =>
-  (key === "sync" || key === "sync_interval") && value.kind === "string" && value.text === "5s";
+const FALLBACKS = ["spool.sync", "jetstream.sync_interval"];
+
+/** `block` is the name of the block that has the key. Any other value is the user's own choice. */
+export const isFallbackSync = (block: string, key: string, value: ConfigValue): boolean =>
+  FALLBACKS.includes(`${block}.${key}`) && value.kind === "string" && value.text === "5s";

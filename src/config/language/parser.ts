@@ -203,8 +203,8 @@ class Parser {
     }
     const key = this.#keys.pop();
     if (key === undefined) throw this.#invalid(token);
-    if (this.#asksForDefaultSync && token.kind === "string" && isFallbackSync(key.text, value))
-      return;
+    const mayBeFallback = this.#asksForDefaultSync && token.kind === "string";
+    if (mayBeFallback && isFallbackSync(this.#keys.at(-1)?.text ?? "", key.text, value)) return;
     put(context.map, key.text, this.#node(key, value));
   }
 
