@@ -142,7 +142,7 @@ test("a filler's header before intact frames is cleared, because 1.1.0 would ski
   it.crash(() => overwrite(it, path, size, before));
   syncEach(it, ["synced"]);
   it.crash(() => it.disk.powerOff());
-  deepEqual([...contentOf(it, path).subarray(size, size + 20)], new Array(20).fill(0));
+  deepEqual(Buffer.from(contentOf(it, path).subarray(size, size + 20)), Buffer.alloc(20));
   deepEqual([it.texts(), it.log.lost.seqs], [[...texts, "arrived", "synced"], [201]]);
 });
 
