@@ -12,7 +12,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { checkout, order, twoBuilds } from "./builds.mjs";
+import { checkout, twoBuilds } from "./builds.mjs";
 
 /** @typedef {import("./builds.mjs").Build} Build */
 /** @type {{ compare: (a: Build, b: Build, rounds: number, words: string[]) => Promise<boolean> }} */

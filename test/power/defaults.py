@@ -53,10 +53,12 @@ def default_hub_and_leaf_lose_no_reading(env, rng):
     def publish(by_flush, by_puback):
         nonlocal sent
         program, sensor = Js(env), mq(env, "sensor")
-        for sent in range(sent + 1, sent + by_flush + 1):
+        for _ in range(by_flush):
+            sent += 1
             program.pub(f"telemetry.{sent}", b"4.2")
         program.flush(TIMEOUT)
-        for sent in range(sent + 1, sent + by_puback + 1):
+        for _ in range(by_puback):
+            sent += 1
             sensor.pub(f"telemetry/{sent}", "4.2", 1)
 
     def wait_for_spool(at_most):

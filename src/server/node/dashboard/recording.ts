@@ -162,7 +162,7 @@ export class Recording {
       ),
       hidesOthers: others === null && state.engine.options.systemAccount !== "",
       allowsActions: this.#host.options.ui.token !== null,
-      showsMessages: this.#host.options.ui.messages === true,
+      showsMessages: this.#host.options.ui.messages,
     };
   }
 

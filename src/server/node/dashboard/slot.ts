@@ -39,7 +39,7 @@ export class DashboardSlot {
   applyOptions(): void {
     const { ui, httpPort, httpsPort } = this.#host.options;
     if (httpPort !== 0 || httpsPort !== 0) this.#startSampling();
-    if (this.#loaded !== null && (ui.messages !== true || ui.maxPages === 0))
+    if (this.#loaded !== null && (!ui.messages || ui.maxPages === 0))
       this.#inBackground(this.#loaded.then((one) => one.sessions.closeAll()));
     if (ui.keepHistory && ui.maxPages > 0)
       this.#inBackground(this.#load().then((dashboard) => dashboard.record()));

@@ -41,7 +41,7 @@ export class MessageSessions {
   async answer(name: string, request: IncomingMessage): Promise<Answer> {
     const form = await readForm(request);
     if (this.#host.isStopping) throw new MonitorError(503, "the server is stopping");
-    if (this.#host.options.ui.messages !== true)
+    if (!this.#host.options.ui.messages)
       throw new MonitorError(
         403,
         "the dashboard shows no messages, because ui { messages } is off",
