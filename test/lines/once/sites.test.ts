@@ -106,3 +106,47 @@ for (const subject of ["u.a", "t.a"])
     equal(seen.count, 4000);
     ok(seen.repeats < 8000, `${seen.repeats} repeats`);
   });
+
+for (const fault of ["frozen", "down", "lost"])
+  test(`a new subscriber at the site does not make the others wait while the hub is ${fault}`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue" });
+    chain.publish(1);
+    await chain.drain();
+    const local = chain.at("site").subscribe("t.>");
+    if (fault === "down") chain.cut();
+    else chain.wan.pauseHub();
+    await run(SECOND);
+    chain.publish(10);
+    chain.at("device").publish("u.a", '{"n":1}');
+    await run(SECOND);
+    if (fault === "lost") chain.cut();
+    await run(SECOND);
+    const late = chain.at("site").subscribe("u.>");
+    await run(SECOND);
+    for (let round = 0; round < 10; round++) {
+      chain.publish(200);
+      await run(SECOND);
+    }
+    deepEqual([late.count, local.count], [1, 2010]);
+    chain.wan.resumeHub();
+    await chain.expectAllOnce();
+    deepEqual([late.repeats, local.repeats], [0, 0]);
+  });
+
+test("the site's subscribers get a backlog whose uplink has failed, and what follows it", async (t) => {
+  const chain = await Chain.start(t, { site: "queue", up: 9.6 });
+  chain.publish(1);
+  await chain.drain();
+  const local = chain.at("site").subscribe("t.>");
+  chain.cut(chain.lan);
+  chain.publish(5000);
+  await run(SECOND);
+  chain.lan.isOn = true;
+  ok(await runUntil(() => local.count > 0, MINUTE));
+  chain.cut();
+  chain.publish(10);
+  await run(10 * SECOND);
+  equal(local.count, 5010);
+  await chain.expectAllOnce();
+  equal(local.repeats, 0);
+});

@@ -6,7 +6,7 @@
  *    node then sends all that is unconfirmed again. This needs no question. If a queue has dropped
  *    the messages, the word is `overflow`, and the leaf node sends fewer at a time.
  * 2. Nothing yet, while an uplink has unconfirmed or lost messages of the link, or is starting and
- *    has no spool.
+ *    has no spool. If all uplinks fail meanwhile, it says `paused`, which confirms nothing.
  * 3. `down`, if all uplinks are down. No stream behind them can answer.
  * 4. Otherwise `confirmed`.
  *
@@ -118,8 +118,14 @@ export class Downlinks {
     }
     if (downlink.question === 0) return;
     const isStarting = uplinks.some((one) => one.isStarting && !one.hasSpool && !isReady(one.link));
-    if (!isSettled || downlink.isLost || isStarting) return this.#wait(link);
     const isDown = uplinks.length > 0 && !uplinks.some(reachesHub);
+    if (!isSettled || downlink.isLost || isStarting) {
+      if (isDown && !isStarting && downlink.pausedQuestion !== downlink.question) {
+        downlink.pausedQuestion = downlink.question;
+        sendOnward(this.#engine, link, "paused");
+      }
+      return this.#wait(link);
+    }
     sendOnward(
       this.#engine,
       link,

@@ -12,7 +12,7 @@ export class Onward {
   readonly kind: UplinkKind;
   /** The site's uplinks have confirmed the ordinary and the urgent queue up to these positions. */
   confirmed: readonly [number, number] = [0, 0];
-  /** The site had no uplink for the last of those messages, so no stream behind it can answer. */
+  /** The site had no uplink when it last spoke, so no stream behind it can answer. */
   isDown = false;
   /** How often the site has asked for all unconfirmed messages again. */
   resends = 0;
@@ -37,6 +37,8 @@ export class Downlink {
   hasOverflowed = false;
   /** The number of the open question, or 0. */
   question = 0;
+  /** The last question that was open when the link was told that all uplinks are down. */
+  pausedQuestion = 0;
   /** Each returns whether an uplink has confirmed its part of the question, or never will. */
   waits: (() => boolean)[] = [];
   /** The IDs of the uplinks that were ready when the link was last told to start again. */

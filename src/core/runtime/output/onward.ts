@@ -27,6 +27,7 @@ export function askOnward(engine: OutputHost, link: Link, onward: Onward): void 
 
 export function onwardAnswered(onward: Onward, fields: Fields): void {
   const word = fields.string("uplink");
+  if (word === "paused") return void (onward.isDown = true);
   if (word === "resend" || word === "overflow") {
     onward.resends++;
     onward.hasOverflowed = word === "overflow";
