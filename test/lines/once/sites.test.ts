@@ -150,3 +150,16 @@ test("the site's subscribers get a backlog whose uplink has failed, and what fol
   await chain.expectAllOnce();
   equal(local.repeats, 0);
 });
+
+test("one burst shows the stream of each of its subjects, so the site alone confirms none", async (t) => {
+  const chain = await Chain.start(t, { site: "queue" });
+  const subjects = ["t.a", "t.b", "t.c"];
+  chain.publish(3, subjects);
+  await chain.drain();
+  chain.at("site").subscribe("t.>");
+  chain.cut();
+  await run(SECOND);
+  chain.publish(30, subjects);
+  await run(MINUTE);
+  await chain.expectAllOnce();
+});
