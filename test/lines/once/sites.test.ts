@@ -163,3 +163,19 @@ test("one burst shows the stream of each of its subjects, so the site alone conf
   await run(MINUTE);
   await chain.expectAllOnce();
 });
+
+for (const isImported of [false, true])
+  test(`a login without an inbox gets a warning only if a stream may be imported (${isImported})`, async (t) => {
+    const edge = '{ user: edge, password: p, permissions { subscribe: ["commands.>"] } }';
+    const hub = `accounts {
+      A { jetstream: enabled, exports: [{ service: "t.>" }]
+          users: [{ user: app, password: p }, ${isImported ? "" : edge}] }
+      B { imports: [{ service { account: A, subject: "t.>" } }], users: [${isImported ? edge : ""}] } }`;
+    const chain = await Chain.start(t, { hub, login: "edge:p" });
+    chain.publish(1);
+    await chain.expectAllOnce();
+    equal(
+      chain.log.some((line) => line.includes("has no inbox")),
+      isImported,
+    );
+  });
