@@ -33,7 +33,7 @@ const stableText = (text: string): string =>
   text
     .replaceAll(/127\.0\.0\.1:\d{4,}/g, "HUB")
     .replaceAll(/\bN[A-Z2-7]{55}\b/g, "SERVER_ID")
-    .replaceAll(/(?<=^|Nats-Msg-Id: )\w{10}(?=\d\b)/g, "SPOOL_ID")
+    .replaceAll(/(?<=^|Nats-Msg-Id: )~\w{9}(?=\d\b)/g, "SPOOL_ID")
     .replaceAll(/_INBOX\.[\w.-]+/g, "INBOX")
     .replaceAll(/[\d.]+ ?(ms|s|µs)\b/g, "DURATION");
 

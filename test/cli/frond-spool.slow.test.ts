@@ -26,7 +26,7 @@ test("frond spool lists, peeks and purges", async (t) => {
 
   match(await frond("ls", dir), /127\.0\.0\.1:1 .* 3 /);
   const peeked = await frond("peek", dir, "--subject", "t.b");
-  match(peeked, /^\[#2\] "t.b" for 127.0.0.1:1, .* old\nNats-Msg-Id: \w+\n\non t.b/);
+  match(peeked, /^\[#2\] "t.b" for 127.0.0.1:1, .* old\nNats-Msg-Id: ~\w+\n\non t.b/);
   equal(peeked.includes("\x1b"), false);
   match(await frond("purge", dir), /choose one with --peer/);
   match(await frond("purge", dir, "--peer", "127.0.0.1:1", "--subject", "t.a"), /Purged 2 /);

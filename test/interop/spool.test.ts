@@ -9,7 +9,7 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { FaultProxy, Random } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../leaf/spool/against-hub.ts";
-import { STREAM_CASES } from "../leaf/spool/against-streams.ts";
+import { NATS_SERVER_CASES, STREAM_CASES } from "../leaf/spool/against-streams.ts";
 import { drained, Inbox, numbers, Site, spoolOf } from "../server/spool/site.ts";
 import { Device } from "./mqtt/clients.ts";
 import {
@@ -44,7 +44,7 @@ for (const [name, run] of Object.entries(CASES)) {
   test(`below nats-server: ${name}`, { skip }, async (t) => run(t, await startHub(t)));
 }
 
-for (const [name, run] of Object.entries(STREAM_CASES)) {
+for (const [name, run] of Object.entries({ ...STREAM_CASES, ...NATS_SERVER_CASES })) {
   test(`below nats-server: ${name}`, { skip }, (t) => run(t, (config) => startHub(t, "", config)));
 }
 

@@ -78,17 +78,6 @@ export const STREAM_CASES: Record<string, Case> = {
     equal(await stream(hub.nc, "INFO"), 3);
   },
 
-  async "without an inbox, confirm: stream keeps messages and auto sends them"(t, start) {
-    const hub = await start(config('subscribe { deny: ">" }'));
-    const inbox = await Inbox.open(hub.nc, "t.a");
-    const site = await Site.start(t, hub.leafPort, { confirm: "stream" }, "edge:p@");
-    await site.publish("t.a", ["1"]);
-    await site.up();
-    await until("the refusal", () => spoolOf(site.server).refusal.includes("_INBOX.>"));
-    await site.server.reload(site.options({}, "edge:p@"));
-    deepEqual(await inbox.bodies(1), ["1"]);
-  },
-
   async "the spool's inbox precedes other interest at the hub's subscription limit"(t, start) {
     const hub = await start(`max_subs: 8\n${config()}`);
     await stream(hub.nc, "CREATE", {});
@@ -136,5 +125,19 @@ export const STREAM_CASES: Record<string, Case> = {
     await middle.up();
     await drained(site.server);
     equal(await stream(hub.nc, "INFO"), 5);
+  },
+};
+
+/** A Frond hub returns its streams' answers to a link without an inbox, as `lines/once/sites` checks. */
+export const NATS_SERVER_CASES: Record<string, Case> = {
+  async "without an inbox, confirm: stream keeps messages and auto sends them"(t, start) {
+    const hub = await start(config('subscribe { deny: ">" }'));
+    const inbox = await Inbox.open(hub.nc, "t.a");
+    const site = await Site.start(t, hub.leafPort, { confirm: "stream" }, "edge:p@");
+    await site.publish("t.a", ["1"]);
+    await site.up();
+    await until("the refusal", () => spoolOf(site.server).refusal.includes("_INBOX.>"));
+    await site.server.reload(site.options({}, "edge:p@"));
+    deepEqual(await inbox.bodies(1), ["1"]);
   },
 };

@@ -24,7 +24,7 @@ function spool(timestamp: "header" | "json", subject = "t.a", error = 0, timeKey
     const sent = peer.sent.at(-1) as Sent;
     return [
       sent.body.replace(TIME, "T"),
-      sent.header.replace(TIME, "T").replace(/Id: \w+/, "Id: I"),
+      sent.header.replace(TIME, "T").replace(/Id: ~\w+/, "Id: I"),
     ];
   };
 }
