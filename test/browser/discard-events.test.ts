@@ -34,7 +34,8 @@ for (const [platform, start] of Object.entries(PLATFORMS)) {
     const counts = [];
     for await (const event of events)
       if (event.type === "spool.discarded") counts.push(event.count);
-    deepEqual(counts, [20]);
+    // The stop loses the two that are in memory.
+    deepEqual(counts, [20, 2]);
     for (const reader of others) {
       const types: string[] = [];
       for await (const { type } of reader) types.push(type);

@@ -166,7 +166,12 @@ export function subjectAdvice(written: string, { key, name, label }: Setting): A
   const meant = subjects.filter(isValidSubject).map((subject) => quote(unmask(subject)));
   const spelling = meant.length > 1 ? `[${meant.join(", ")}]` : meant[0];
   // A deny entry that misses its subjects leaves them open. A name with a slash may be meant as it is.
-  const isIdle = name.startsWith("deny") && (reason !== MQTT_LEVELS.reason || /[*>]$/.test(text));
+  // So may one with a wide space between its words, as in Japanese.
+  const mayBeMeant =
+    reason === MQTT_LEVELS.reason
+      ? !/[*>]$/.test(text)
+      : reason.includes("U+3000") && /\p{L}\u3000\p{L}/u.test(text);
+  const isIdle = name.startsWith("deny") && !mayBeMeant;
   return {
     ...(isIdle && { isRefused: true }),
     problem: `${quote(text)} in ${key} is taken literally, because ${reason}`,

@@ -64,7 +64,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     ...links.map((one) => one.account.name),
   ]))
     streams.set(name, yield* streamsOfLinks(state, name));
-  const accepted = yield* gather(links, (link) =>
+  const accepted = yield* gather(links, (link): JsonObject | undefined =>
     link.leaf?.solicited === true
       ? undefined
       : {

@@ -44,6 +44,9 @@ function partsOf(node: ts.Node): readonly ts.Node[] | null {
     if (operator === "&&") return [node.right];
     return operator === "??" || operator === "||" ? [node.left, node.right] : [];
   }
+  // The function in its second argument makes the items.
+  if (ts.isCallExpression(node) && node.expression.getText() === "LazyList.of")
+    return node.arguments.slice(1);
   const isWrapper =
     ts.isParenthesizedExpression(node) ||
     ts.isSatisfiesExpression(node) ||

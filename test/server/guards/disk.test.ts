@@ -85,12 +85,10 @@ for (const method of ["write", "sync"] as const)
         this.syncFolder("", () => (rest.at(-1) as Completion)(TRAP));
       }
       const { mock } = t.mock.method(NodeDisk.prototype, method, faulty);
-      const acks = client.nc.subscribe("ack");
-      client.nc.publish("S", "failed", { reply: "ack" });
+      ok((await client.put("S", "failed")).error);
       await logged(log, /Internal error in .*boom/);
       mock.restore();
       ok((await client.put("S", "refused")).error);
-      equal(acks.getReceived(), 0);
       equal((await other.put("T", "other"))["seq"], 1);
       await server.stop();
 

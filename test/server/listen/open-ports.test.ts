@@ -44,12 +44,6 @@ for (const [what, text, open] of [
     `${LOCAL}, ${SITE}, leafnodes { port: 7422 }, ${WEBSOCKET}`,
     [7422, 8080],
   ],
-  [
-    "leaf nodes at the WebSocket port",
-    `${LOCAL}, ${SINGLE}, leafnodes { listen: "127.0.0.1:7422" }
-    websocket { port: 8080, no_tls: true, authorization { token: t } }`,
-    [8080],
-  ],
   ["the first MQTT port", `${LOCAL}, ${SITE.replace("127.0.0.1:1883", "0.0.0.0:1883")}`, [1883]],
   [
     "a further port with allow_anonymous",
@@ -83,6 +77,11 @@ for (const [what, text] of [
   ...["127.0.0.1", "127.0.0.2", "localhost", "[::1]"].map(
     (host) => [`the open port is at ${host}`, `listen: "${host}:4222", ${SITE}`] as const,
   ),
+  [
+    "the WebSocket port's login also applies to leaf nodes",
+    `${LOCAL}, ${SINGLE}, leafnodes { listen: "127.0.0.1:7422" }
+    websocket { port: 8080, no_tls: true, authorization { token: t } }`,
+  ],
   ["only the monitoring port is open", `${LOCAL}, http: 8222, ${SINGLE}`],
   ["the MQTT port with a login is local", SINGLE.replace("port: 1883", 'listen: "127.0.0.1:1883"')],
   ["no port needs a login", `mqtt { port: 1883 }, ${WEBSOCKET}`],

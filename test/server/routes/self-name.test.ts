@@ -18,6 +18,7 @@ function dialToSelf(url: string, isExplicit: boolean) {
     connector: { connect: () => (seen.attempts++, Promise.resolve(null)) },
     isWanted: () => true,
     forget: () => (seen.isEnded = true),
+    reachedHost: () => undefined,
     addressesToSelf: () => new Set(),
     log: (_level: string, _label: string, text: string) => seen.log.push(text),
   };
