@@ -36,7 +36,7 @@ test(
       server.child.kill("SIGHUP");
       await server.said(/Reloaded server configuration/);
       office.copy(device, "config/device.conf", "device.conf");
-      const { code, text } = office.shell(`sed -i s/7d/9d/ device.conf
+      const { code, text } = office.shell(`sed -i "s/max_age: 0/max_age: 9d/" device.conf
         frond fleet sign --key config.key --serial 1 device.conf > change
         frond --context office fleet request pump-1 frond.config --file change`);
       equal(code, 0, text);
