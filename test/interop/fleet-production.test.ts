@@ -36,11 +36,11 @@ test(
       server.child.kill("SIGHUP");
       await server.said(/Reloaded server configuration/);
       office.copy(device, "config/device.conf", "device.conf");
-      const { code, text } = office.shell(`sed -i "s/max_age: 0/max_age: 9d/" device.conf
+      const { code, text } = office.shell(`sed -i s/1GB/2GB/ device.conf
         frond fleet sign --key config.key --serial 1 device.conf > change
         frond --context office fleet request pump-1 frond.config --file change`);
       equal(code, 0, text);
-      match(device.shell("cat config/device.conf").text, /max_age: 9d/);
+      match(device.shell("cat config/device.conf").text, /max_bytes: 2GB/);
     });
 
     await t.test("a renewed certificate keeps the names of a moved hub", () => {
