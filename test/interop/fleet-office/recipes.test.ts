@@ -137,7 +137,7 @@ test("the recipes work as printed", { skip: skipWithout(natsServer, natsCli) }, 
   });
 
   await t.test("a lost device is kept out, and its successor gets its name", async () => {
-    office.run("user revoke");
+    office.run("user rm");
     await reloadWith("accounts.conf");
     await server.said(/Authorization Violation|Revoked/i);
     notEqual(

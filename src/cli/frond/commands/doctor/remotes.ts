@@ -213,6 +213,8 @@ function checkSubjects(exam: Examination, i: number, remote: LeafRemoteOptions):
   const lists = { denyImports: remote.denyImports, denyExports: remote.denyExports };
   for (const [member, entries] of Object.entries(lists)) {
     for (const [k, entry] of entries.entries()) {
+      // An entry such as `*.*.set` meets NATS's own subjects only if a stream or a key has that name.
+      if (/^\*\.(.*\.)?[a-z]/.test(entry)) continue;
       const at = ["leafnodes", "remotes", i, member, k];
       const touched = JETSTREAM.filter((prefix) => textsCollide(prefix, entry));
       if (touched.length > 0) {
