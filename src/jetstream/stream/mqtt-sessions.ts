@@ -17,7 +17,7 @@ const POSITIONS = json.record("session", {
   copies: json.listOf(json.listOf(json.int)),
 });
 
-const LIFETIME = json.record("session", { expiry: json.int, closed: json.int });
+const LIFETIME = json.record("session", { version: json.int, expiry: json.int, closed: json.int });
 /** The expiry of a session that never ends. */
 const NEVER = 0xffffffff;
 
@@ -53,7 +53,8 @@ export function* openSessions(stream: Stream): Task<string[]> {
   const subjects = [];
   for (const record of sessions === undefined ? [] : recordsOf(sessions)) {
     const read = json.readStruct(textOf(record.payload()), LIFETIME);
-    if (read.ok && read.value.expiry !== NEVER && read.value.closed === 0)
+    // A record of nats-server has no version.
+    if (read.ok && read.value.version > 0 && read.value.expiry !== NEVER && read.value.closed === 0)
       subjects.push(record.subject());
     effort.steps += 64 + ((record.payloadEnd - record.payloadStart) >> 2);
     yield;
