@@ -31,9 +31,9 @@ export async function buildDashboard() {
     "style.css": `${read("node_modules/uplot/dist/uPlot.min.css")}\n${read("src/dashboard/style.css")}`,
     "main.js": script.code,
   };
-  mkdirSync(`${root}/dist/src/server/node/dashboard`, { recursive: true });
+  mkdirSync(`${root}/dist/src/server/dashboard`, { recursive: true });
   writeFileSync(
-    `${root}/dist/src/server/node/dashboard/assets.js`,
+    `${root}/dist/src/server/dashboard/assets.js`,
     `export const ASSETS = ${JSON.stringify(assets)};\n`,
   );
   // The bundler's own modules start with a zero byte.

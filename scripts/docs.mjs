@@ -337,7 +337,7 @@ ${drawing(TRANSPORT_STATES)}
 
 ## A remote
 
-A remote has the state of its most advanced connection (\`src/leaf/remotes/dialling.ts\`). A suspect link stays \`up\`.
+A remote has the state of its most advanced connection (\`src/runtime/remotes/dialling.ts\`). A suspect link stays \`up\`.
 
 ${drawing(REMOTE_STATES)}
 

@@ -8,34 +8,34 @@ import type {
   MessageHandler,
   ProgramSubscription,
   PublishOptions,
-} from "../leaf/program/client.ts";
-import { type InAccount, ProgramClients } from "../leaf/program/clients.ts";
+} from "../runtime/program/client.ts";
+import { type InAccount, ProgramClients } from "../runtime/program/clients.ts";
 import type {
   DiscardEventOptions,
   EventOptions,
   LinkFailedEvent,
   ServerEvent,
   SpoolDiscardedEvent,
-} from "../leaf/program/events.ts";
-import { explainNow } from "../leaf/program/explain.ts";
-import type { Data, Message } from "../leaf/program/message.ts";
-import { interestReady, linksReady } from "../leaf/program/ready.ts";
-import type { RequestOptions } from "../leaf/program/requests.ts";
+} from "../runtime/program/events.ts";
+import { explainNow } from "../runtime/program/explain.ts";
+import type { Data, Message } from "../runtime/program/message.ts";
+import { interestReady, linksReady } from "../runtime/program/ready.ts";
+import type { RequestOptions } from "../runtime/program/requests.ts";
 import {
   type DrainOptions,
   type ProgramSpool,
   programSpools,
   spoolsDrained,
-} from "../leaf/program/spools.ts";
-import { StartError } from "../leaf/runtime/start-error.ts";
-import { Remotes } from "../leaf/remotes/remotes.ts";
+} from "../runtime/program/spools.ts";
+import { StartError } from "../runtime/start-error.ts";
+import { Remotes } from "../runtime/remotes/remotes.ts";
 import type { LeafOptions, LeafRemoteInput } from "./input.ts";
 import { LeafNode } from "./leaf-node.ts";
 
 export { ConfigError, type ConfigProblem } from "../config/config-error.ts";
-export { MessageError, type MessageErrorCode } from "../leaf/program/errors.ts";
-export { StartError, type StartErrorCode } from "../leaf/runtime/start-error.ts";
-export { FROND_VERSION } from "../leaf/runtime/version.ts";
+export { MessageError, type MessageErrorCode } from "../runtime/program/errors.ts";
+export { StartError, type StartErrorCode } from "../runtime/start-error.ts";
+export { FROND_VERSION } from "../runtime/version.ts";
 export type { LeafOptions, LeafRemoteInput } from "./input.ts";
 export type * from "../config/link-filter.ts";
 export type { SecretFunction } from "../config/secret-function.ts";
@@ -49,7 +49,7 @@ export type {
   MessageHandler,
   ProgramSubscription,
   PublishOptions,
-} from "../leaf/program/client.ts";
+} from "../runtime/program/client.ts";
 export type { LinkError } from "../monitoring/link-errors.ts";
 export type { LinkHealth, SpoolHealth } from "../monitoring/link-health.ts";
 export type {
@@ -60,16 +60,16 @@ export type {
   LinkFailedEvent,
   ServerEvent,
   SpoolDiscardedEvent,
-} from "../leaf/program/events.ts";
-export type { Data, Message } from "../leaf/program/message.ts";
-export type { RequestOptions } from "../leaf/program/requests.ts";
-export type { DrainOptions, ProgramSpool } from "../leaf/program/spools.ts";
+} from "../runtime/program/events.ts";
+export type { Data, Message } from "../runtime/program/message.ts";
+export type { RequestOptions } from "../runtime/program/requests.ts";
+export type { DrainOptions, ProgramSpool } from "../runtime/program/spools.ts";
 export type {
   RemoteCredentials,
   RemoteLink,
   Remotes,
   RemoteSnapshot,
-} from "../leaf/remotes/remotes.ts";
+} from "../runtime/remotes/remotes.ts";
 export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
 
 export interface LeafReadyOptions {

@@ -9,7 +9,7 @@
  * event for that. A transaction that fails for another reason than space is repeated once on a new connection.
  */
 import { messageOf } from "../core/index.ts";
-import type { LockedDisk } from "../leaf/spool/slot.ts";
+import type { LockedDisk } from "../runtime/spool/slot.ts";
 import { type Completion, MemoryDisk, StorageError } from "../storage/index.ts";
 import { guarded } from "../core/runtime/guard.ts";
 

@@ -6,7 +6,7 @@ import {
   ProtocolHandler,
   setTransportFactory,
 } from "@nats-io/nats-core/internal";
-import { connectWith, type InProcessConnector } from "../leaf/program/in-process.ts";
+import { connectWith, type InProcessConnector } from "../runtime/program/in-process.ts";
 
 export function connect(
   node: InProcessConnector,

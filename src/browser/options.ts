@@ -2,9 +2,9 @@
 import { remoteIdentity } from "../config/remote-options.ts";
 import { DEFAULT_LIMITS } from "../core/contract/limits.ts";
 import { type EngineOptions, withName } from "../core/index.ts";
-import type { DialOptions } from "../leaf/remotes/host.ts";
-import type { SpoolsOptions } from "../leaf/spool/wanted.ts";
-import { NATS_VERSION, RUNTIME_VERSION } from "../leaf/runtime/version.ts";
+import type { DialOptions } from "../runtime/remotes/host.ts";
+import type { SpoolsOptions } from "../runtime/spool/wanted.ts";
+import { NATS_VERSION, RUNTIME_VERSION } from "../runtime/version.ts";
 import { callback, COUNT, Fields, FLAG, type Kind, list, OBJECT, where } from "./fields.ts";
 import type { LeafOptions } from "./input.ts";
 import { type BrowserRemoteReader, CONNECT_TIMEOUT, INTERVAL } from "./remote-reader.ts";

@@ -1,8 +1,8 @@
 /** The `LeafPlatform` of a page or a worker. */
 import type { LogLevel, World } from "../core/index.ts";
-import { date, now, systemClock } from "../leaf/runtime/clock.ts";
-import type { Connector, LeafPlatform } from "../leaf/runtime/platform.ts";
-import { turnLimiter } from "../leaf/runtime/turn-limiter.ts";
+import { date, now, systemClock } from "../runtime/clock.ts";
+import type { Connector, LeafPlatform } from "../runtime/platform.ts";
+import { turnLimiter } from "../runtime/turn-limiter.ts";
 import { openWebSocket } from "./websocket-wire.ts";
 
 export const randomBytes = (length: number): Uint8Array =>

@@ -12,7 +12,7 @@ import {
   withLogin,
 } from "../config/remote-login.ts";
 import type { SecretFunction } from "../config/secret-function.ts";
-import type { RemoteCredentials, RemoteReader } from "../leaf/remotes/remotes.ts";
+import type { RemoteCredentials, RemoteReader } from "../runtime/remotes/remotes.ts";
 import {
   callback,
   COUNT,

@@ -5,7 +5,7 @@
 import { fromSeed } from "@nats-io/nkeys";
 import { decodePublicKey, encodeSeed } from "../auth/keys/nkeys.ts";
 import { utf8Bytes } from "../core/index.ts";
-import type { LeafPlatform } from "../leaf/runtime/platform.ts";
+import type { LeafPlatform } from "../runtime/platform.ts";
 
 const keyPair = (seed: Uint8Array) => fromSeed(utf8Bytes(encodeSeed("user", seed)));
 

@@ -7,10 +7,10 @@
  * A tab that is starting takes them in any case, because it probably replaces their publisher.
  */
 import { messageOf, type Millis } from "../core/index.ts";
-import { now } from "../leaf/runtime/clock.ts";
-import { ServerSpoolHost } from "../leaf/spool/host.ts";
-import type { LinkSpool } from "../leaf/spool/link-spool.ts";
-import type { LockedDisk, SpoolServer, SpoolSlot } from "../leaf/spool/slot.ts";
+import { now } from "../runtime/clock.ts";
+import { ServerSpoolHost } from "../runtime/spool/host.ts";
+import type { LinkSpool } from "../runtime/spool/link-spool.ts";
+import type { LockedDisk, SpoolServer, SpoolSlot } from "../runtime/spool/slot.ts";
 import { assign, copyOldest, readFolders, type SpoolOwner, SpoolQueue } from "../spool/index.ts";
 import { isItemFault, SetupError, StorageError } from "../storage/index.ts";
 import { openIndexedDisk, storageError } from "./indexed-disk.ts";

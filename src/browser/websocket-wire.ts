@@ -2,8 +2,8 @@
 import { type DialCause, withCause } from "../core/contract/dial-cause.ts";
 import type { ServerUrl } from "../config/index.ts";
 import type { TlsState } from "../core/index.ts";
-import type { ConnectOptions } from "../leaf/runtime/platform.ts";
-import { Timer } from "../leaf/runtime/timer.ts";
+import type { ConnectOptions } from "../runtime/platform.ts";
+import { Timer } from "../runtime/timer.ts";
 import { joinHostPort } from "../transports/address-format.ts";
 import { NO_HANDLER, type Wire, type WireHandler } from "../transports/wire.ts";
 

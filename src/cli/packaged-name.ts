@@ -1,6 +1,6 @@
 /** The name that the Debian package gave to this device, also for commands outside its unit. */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { querySystem } from "../server/node/system-query.ts";
+import { querySystem } from "../platform/system-query.ts";
 
 const PACKAGED_CONFIG = "/etc/frond/server.conf";
 const PACKAGED_STATE = "/var/lib/frond";

@@ -6,8 +6,8 @@
  * `up` after the handshake, and `down` when the link ends.
  */
 import { Dialler, type DialPolicy, type DialUrl, messageOf, type Millis } from "../core/index.ts";
-import type { Outgoing, Runtime } from "../leaf/runtime/platform.ts";
-import { Timer } from "../leaf/runtime/timer.ts";
+import type { Outgoing, Runtime } from "../runtime/platform.ts";
+import { Timer } from "../runtime/timer.ts";
 
 export interface DialOwner<Url extends DialUrl> {
   /** Read before each pause, because a reload may change it. */

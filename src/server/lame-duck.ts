@@ -11,9 +11,9 @@ import {
   type LogLevel,
 } from "../core/index.ts";
 import { sendInfoToClients } from "./announce-info.ts";
-import { Timer } from "../leaf/runtime/timer.ts";
+import { Timer } from "../runtime/timer.ts";
 import type { Options } from "../config/index.ts";
-import type { LeafRemotes } from "../leaf/remotes/leaf-remotes.ts";
+import type { LeafRemotes } from "../runtime/remotes/leaf-remotes.ts";
 import type { Routes } from "./routes/routes.ts";
 import type { System } from "./system/system.ts";
 

@@ -1,10 +1,10 @@
 /** What the code that creates a server gives it besides its options. */
 import type { OptionsOrigin } from "../config/index.ts";
 import type { DefaultStore } from "./jetstream/slot.ts";
-import type { Logger } from "../leaf/runtime/logger.ts";
-import type { LockedDisk } from "../leaf/spool/slot.ts";
+import type { Logger } from "../runtime/logger.ts";
+import type { LockedDisk } from "../runtime/spool/slot.ts";
 import type { Disk } from "../storage/index.ts";
-import type { ServerPlatform } from "./node/platform.ts";
+import type { ServerPlatform } from "../platform/platform.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 
 /** A test server's replacements for the folders that its options do not name. */

@@ -2,7 +2,7 @@
 import { mistakeWarnings, validateOptions } from "../config/index.ts";
 import type { LogLevel } from "../core/index.ts";
 import { Server, StartError } from "../server/index.ts";
-import { NodeCrypto } from "../server/node/crypto.ts";
+import { NodeCrypto } from "../platform/crypto/crypto.ts";
 import { FrondServer } from "../server/server.ts";
 import { readServiceFolder } from "./setup/folder.ts";
 import { type Initialised, initService as initFolder } from "./setup/init.ts";

@@ -1,6 +1,6 @@
 /** Starts, reloads and stops the worker thread that runs the account service. */
 import { Worker } from "node:worker_threads";
-import { openPort } from "../server/node/thread-port.ts";
+import { openPort } from "../platform/clients/thread-port.ts";
 import type { FrondServer } from "../server/server.ts";
 import type { ServiceLog } from "./store/account-store.ts";
 import type {

@@ -6,8 +6,8 @@ import { MessageChannel, parentPort, workerData, type MessagePort } from "node:w
 import type { NatsConnection } from "@nats-io/transport-node";
 import { errorOf } from "../core/index.ts";
 import { peekClaims } from "../auth/index.ts";
-import { NodeCrypto } from "../server/node/crypto.ts";
-import { portConnector } from "../server/node/thread-port.ts";
+import { NodeCrypto } from "../platform/crypto/crypto.ts";
+import { portConnector } from "../platform/clients/thread-port.ts";
 import { readServiceFolder } from "./setup/folder.ts";
 import { connectToHub, hubConnector } from "./hub/hub-connection.ts";
 import { AccountService } from "./service.ts";

@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { runInNewContext } from "node:vm";
 import { CurveKey, loadSealing } from "../../src/auth/keys/curve-key.ts";
 import { causeOf, messageOf, withCause } from "../../src/core/index.ts";
-import { ProgramLog } from "../../src/leaf/program/log.ts";
+import { ProgramLog } from "../../src/runtime/program/log.ts";
 import { TestCrypto } from "./fixtures.ts";
 
 const foreign = (bytes: Iterable<number>): Uint8Array =>

@@ -2,7 +2,7 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { BaseEngine } from "../../src/core/index.ts";
-import { EngineTimer } from "../../src/leaf/runtime/engine-timer.ts";
+import { EngineTimer } from "../../src/runtime/engine-timer.ts";
 
 test("work that is due is scheduled once, although an earlier timer has not fired", () => {
   let [deadline, scheduled] = [500, 0];

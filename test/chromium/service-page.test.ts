@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { loadConfigText } from "../../src/config/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { mailOf } from "../service/rig.ts";
 import { Rig } from "../service/service-rig.ts";
 import { noChromium, startChromium } from "./chromium.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
-import { connectOverTcp } from "../../src/server/node/client-transport.ts";
+import { connectOverTcp } from "../../src/platform/clients/client-transport.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start } from "../server/peers.ts";
 import { infoLine, infoProxy } from "../support/info-proxy.ts";

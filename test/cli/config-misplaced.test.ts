@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, match } from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfigText, mistakeWarnings } from "../../src/config/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 
 function said(text: string): string {
   try {

@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { beforeEach, test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
-import { defaultStreamFolder } from "../../src/server/node/files/default-store.ts";
+import { defaultStreamFolder } from "../../src/server/jetstream/default-store.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 import { PATIENT } from "../support/until.ts";

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { OptionsSource } from "../../src/cli/server/options-source.ts";
 import { startServer } from "../../src/server/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { repoPath } from "../support/root.ts";
 

@@ -2,7 +2,7 @@
 import { isDialled, tryLogin } from "../../src/cli/frond/commands/doctor/hub-login.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import type { Login } from "../../src/server/fleet/trial-login.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 
 /** Tries each enabled remote of a file. Throws a `ConfigError` if the file does not load. */
 export function tryLogins(file: string): Promise<Login[]> {

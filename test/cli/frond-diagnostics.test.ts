@@ -9,7 +9,7 @@ import { parseFlags } from "../../src/cli/server/parse-flags.ts";
 import { loadConfigText } from "../../src/config/index.ts";
 import { nearestName } from "../../src/config/nearest-name.ts";
 import { startServer } from "../../src/server/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { Desk } from "./frond-helpers.ts";

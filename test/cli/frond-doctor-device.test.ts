@@ -12,7 +12,7 @@ import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import type { Unit } from "../../src/cli/frond/commands/doctor/service.ts";
 import { checkManagedFolder } from "../../src/cli/frond/commands/doctor/stores.ts";
 import { loadConfig } from "../../src/config/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start } from "../server/peers.ts";
 import { reservePorts } from "../support/ports.ts";

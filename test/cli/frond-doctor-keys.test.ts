@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import { frondSettings, loadConfig } from "../../src/config/index.ts";
 import { frondBlock } from "../../src/office/setup/templates.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 
 function saved(text: string): string {

@@ -10,9 +10,9 @@ import {
   queueDirectory,
   spoolDirectory,
 } from "../../src/config/index.ts";
-import { loadServerConfig } from "../../src/server/node/files/image-paths.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
-import { Ownership } from "../../src/server/node/spool/ownership.ts";
+import { loadServerConfig } from "../../src/platform/files/image-paths.ts";
+import { nodeHost } from "../../src/platform/host.ts";
+import { Ownership } from "../../src/server/spool/ownership.ts";
 import { assign } from "../../src/spool/assign.ts";
 import { chownAdvice } from "../../src/storage/node/folder-fault.ts";
 import { isUnused } from "../../src/service/setup/unused-folder.ts";

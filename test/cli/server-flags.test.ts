@@ -9,7 +9,7 @@ import { UsageError, overridesOf, redactedArgs } from "../../src/cli/server/over
 import { FlagError, parseFlags } from "../../src/cli/server/parse-flags.ts";
 import { usageText } from "../../src/cli/server/usage.ts";
 import type { TlsOptions } from "../../src/config/options.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { makeCertificates } from "../transports/certificates.ts";
 import { slowTest } from "../support/slow.ts";
 

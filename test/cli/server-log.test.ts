@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ServerLog } from "../../src/cli/server/server-log.ts";
 import { loadConfigText } from "../../src/config/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
-import { LogFile } from "../../src/server/node/files/log-file.ts";
-import { type LineFormat, SinkLogger, StreamLogger } from "../../src/leaf/runtime/logger.ts";
-import { openSyslog } from "../../src/server/node/syslog.ts";
+import { nodeHost } from "../../src/platform/host.ts";
+import { LogFile } from "../../src/platform/logging/log-file.ts";
+import { type LineFormat, SinkLogger, StreamLogger } from "../../src/runtime/logger.ts";
+import { openSyslog } from "../../src/platform/logging/syslog.ts";
 import { until } from "./server-process.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 

@@ -7,8 +7,8 @@ import type { TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { LoadedOptions } from "../../src/config/index.ts";
 import type { FleetManager, RequestOptions, RequestRow } from "../../src/office/manager/index.ts";
-import type { ServerPlatform } from "../../src/server/node/platform.ts";
-import type { ProgramClient } from "../../src/leaf/program/client.ts";
+import type { ServerPlatform } from "../../src/platform/platform.ts";
+import type { ProgramClient } from "../../src/runtime/program/client.ts";
 import type { FrondServer } from "../../src/server/server.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import type { Line, LineOptions } from "./line.ts";
@@ -16,12 +16,12 @@ import { clock, run, runUntil, seedMathRandom, settled } from "./virtual-time.ts
 
 const { loadConfigText } = await import("../../src/config/index.ts");
 const { SimulatedDisk, StorageError } = await import("../../src/storage/index.ts");
-const { nodePlatform } = await import("../../src/server/node/platform.ts");
-const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
+const { nodePlatform } = await import("../../src/platform/platform.ts");
+const { ProgramClients } = await import("../../src/runtime/program/clients.ts");
 const names = await import("../../src/fleet/contract/names.ts");
 const { consumerSettings } = await import("../../src/fleet/contract/settings.ts");
 const fleets = await import("../../src/office/manager/index.ts");
-const { connectInProcess } = await import("../../src/server/node/connect.ts");
+const { connectInProcess } = await import("../../src/platform/clients/connect.ts");
 const servers = await import("../../src/server/server.ts");
 const lines = await import("./line.ts");
 

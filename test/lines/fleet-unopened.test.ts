@@ -5,7 +5,7 @@ import { finished, FleetSite, MINUTE, SECOND } from "./fleet-site.ts";
 import { run } from "./virtual-time.ts";
 
 const { StorageError } = await import("../../src/storage/index.ts");
-const { FolderRetries } = await import("../../src/server/node/files/folder-retries.ts");
+const { FolderRetries } = await import("../../src/server/spool/folder-retries.ts");
 
 // `passing-faults.test.ts` tests the wait at the start.
 beforeEach((t) => {

@@ -1,7 +1,7 @@
 /** Healthy devices lose nothing beside one with a fault, below a hub with `frond.confine`. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import type { ProgramClient } from "../../src/leaf/program/client.ts";
+import type { ProgramClient } from "../../src/runtime/program/client.ts";
 import type { FrondServer } from "../../src/server/server.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { seedsOf } from "../support/seeds.ts";
@@ -12,8 +12,8 @@ import { run, seedMathRandom } from "./virtual-time.ts";
 
 const { devicePermissions } = await import("../../src/fleet/contract/names.ts");
 const { FleetManager } = await import("../../src/office/manager/index.ts");
-const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
-const { connectInProcess } = await import("../../src/server/node/connect.ts");
+const { ProgramClients } = await import("../../src/runtime/program/clients.ts");
+const { connectInProcess } = await import("../../src/platform/clients/connect.ts");
 const { Line } = await import("./line.ts");
 
 const CONFINE = "telemetry.*.> fleet.status.* fleet.result.*.>";

@@ -7,8 +7,8 @@ import { MINUTE, SECOND, Site } from "./site.ts";
 import { run } from "./virtual-time.ts";
 
 const { MemoryDisk, StorageError } = await import("../../src/storage/index.ts");
-const { FolderRetries } = await import("../../src/server/node/files/folder-retries.ts");
-const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
+const { FolderRetries } = await import("../../src/server/spool/folder-retries.ts");
+const { ProgramClients } = await import("../../src/runtime/program/clients.ts");
 const { LogMessageStore } = await import("../../src/jetstream/store/log-message-store.ts");
 
 /** A disk whose next `failures` listings fail. */

@@ -7,7 +7,7 @@ import { MINUTE, SECOND, Site, type SiteOptions } from "./site.ts";
 import { useVirtualDisk } from "./virtual-disk.ts";
 import { clock, run, runUntil } from "./virtual-time.ts";
 
-const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
+const { ProgramClients } = await import("../../src/runtime/program/clients.ts");
 const { frondBlock } = await import("../../src/office/setup/templates.ts");
 const { directory } = await import("../../src/testing/servers/directory.ts");
 

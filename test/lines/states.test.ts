@@ -7,7 +7,7 @@ import type { RemoteEntry } from "../../src/monitoring/link-status.ts";
 import { MINUTE, RECIPE, SECOND, Site, type SiteOptions } from "./site.ts";
 import { run } from "./virtual-time.ts";
 
-const { RemoteHistory } = await import("../../src/leaf/remotes/history.ts");
+const { RemoteHistory } = await import("../../src/runtime/remotes/history.ts");
 const { answer } = await import("../../src/monitoring/endpoints.ts");
 const MOBILE = { up: 256, roundTrip: 300, spool: null, stream: null };
 

@@ -1,7 +1,7 @@
 /** A trial login reaches the same outcome on a slow line as on a fast one. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { ServerPlatform } from "../../src/server/node/platform.ts";
+import type { ServerPlatform } from "../../src/platform/platform.ts";
 import { finished, FleetSite, SECOND } from "./fleet-site.ts";
 import { clock } from "./virtual-time.ts";
 

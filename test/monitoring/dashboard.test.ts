@@ -16,8 +16,8 @@ import { topology } from "../../src/monitoring/dashboard/topology.ts";
 import type { TopologyNode, Views } from "../../src/monitoring/dashboard/views.ts";
 import { TrialLogin } from "../../src/server/fleet/trial-login.ts";
 import { type Server, type StartOptions, startServer } from "../../src/server/index.ts";
-import { OpenPages } from "../../src/server/node/dashboard/open-pages.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { OpenPages } from "../../src/server/dashboard/open-pages.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 import { reservePorts } from "../support/ports.ts";
 import { PATIENT } from "../support/until.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "../../src/server/monitor/monitor-server.ts";
 import { buildServerTls } from "../../src/transports/node/index.ts";
 import { Slices } from "../../src/server/sliced-tasks.ts";
-import { StartError } from "../../src/leaf/runtime/start-error.ts";
+import { StartError } from "../../src/runtime/start-error.ts";
 import { Fixture } from "./fixtures.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { reservePorts } from "../support/ports.ts";

@@ -17,7 +17,7 @@ const PORTABLE = filesBelow(
     "src/auth",
     "src/monitoring",
     "src/transports",
-    "src/leaf",
+    "src/runtime",
     "src/server",
   ],
   [".ts"],

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Device, type Server, startServer } from "../../src/server/index.ts";
-import { writeRequest } from "../../src/server/node/roster-folder.ts";
+import { writeRequest } from "../../src/server/roster/roster-folder.ts";
 import { pack } from "./releases.ts";
 
 /** The sample has a request to forget each of these: one names an account, the other does not. */

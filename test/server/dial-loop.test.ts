@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DialLoop } from "../../src/server/dial-loop.ts";
-import { Timer } from "../../src/leaf/runtime/timer.ts";
+import { Timer } from "../../src/runtime/timer.ts";
 import { VirtualClock } from "../../src/testing/index.ts";
 import type { Wire } from "../../src/transports/wire.ts";
 

@@ -1,7 +1,7 @@
 /** Intervals that timers do not know. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { engineOptions } from "../../src/leaf/runtime/engine-options.ts";
+import { engineOptions } from "../../src/runtime/engine-options.ts";
 import { optionsFromObject } from "../../src/config/index.ts";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { until } from "./peers.ts";

@@ -6,7 +6,7 @@ import { connect as connectTcp } from "node:net";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { optionsFromObject } from "../../src/config/index.ts";
-import { SinkLogger } from "../../src/leaf/runtime/logger.ts";
+import { SinkLogger } from "../../src/runtime/logger.ts";
 import { FrondServer } from "../../src/server/server.ts";
 import { dialPlain, start } from "./peers.ts";
 import { slowTest } from "../support/slow.ts";

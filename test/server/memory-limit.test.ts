@@ -1,6 +1,6 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { cgroupLimit } from "../../src/server/node/diagnostics/memory-limit.ts";
+import { cgroupLimit } from "../../src/platform/meters/memory-limit.ts";
 
 const MIB = 2 ** 20;
 const V1_NONE = "9223372036854771712\n";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startServer } from "../../src/server/index.ts";
-import { parseAdvertise } from "../../src/leaf/runtime/advertise.ts";
+import { parseAdvertise } from "../../src/runtime/advertise.ts";
 
 const READ: readonly (readonly [string, string, number])[] = [
   ["me.example", "me.example", 4222],

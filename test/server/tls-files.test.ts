@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError, optionsFromObject } from "../../src/config/index.ts";
-import { nodeHost } from "../../src/server/node/host.ts";
+import { nodeHost } from "../../src/platform/host.ts";
 
 const missing = (file: string, pair = ""): string =>
   `error parsing X509 certificate/key pair${pair}: open ${file}: no such file or directory`;

@@ -6,7 +6,7 @@ import { test, type TestContext, type TestOptions } from "node:test";
 import { connect, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import { decodeSeed, encodeJwt } from "../../src/auth/index.ts";
 import { startServer } from "../../src/server/index.ts";
-import { NodeCrypto } from "../../src/server/node/crypto.ts";
+import { NodeCrypto } from "../../src/platform/crypto/crypto.ts";
 import { connectToHub } from "../../src/service/hub/hub-connection.ts";
 import { startService } from "../../src/service/index.ts";
 import { completeLimits } from "../../src/service/plans/plan.ts";

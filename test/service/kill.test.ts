@@ -4,7 +4,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { type TestContext } from "node:test";
 import { decodeWhole } from "../../src/auth/index.ts";
-import { NodeCrypto } from "../../src/server/node/crypto.ts";
+import { NodeCrypto } from "../../src/platform/crypto/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { accountJwt } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { connectOverTcp } from "../../src/server/node/client-transport.ts";
+import { connectOverTcp } from "../../src/platform/clients/client-transport.ts";
 import { type Certificate, HttpServer } from "../../src/service/http/http-server.ts";
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from "../../src/service/options.ts";
 import { until } from "../server/peers.ts";

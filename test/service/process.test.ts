@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { decodeWhole, type WholeJwt } from "../../src/auth/index.ts";
-import { NodeCrypto } from "../../src/server/node/crypto.ts";
+import { NodeCrypto } from "../../src/platform/crypto/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { frondCli } from "../interop/servers.ts";
 import { accountJwt, userOf } from "./registry.ts";

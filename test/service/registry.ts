@@ -2,7 +2,7 @@
 import { type Authenticator, credsAuthenticator } from "@nats-io/nats-core";
 import { encodeJwt, publicKeyOfSeed } from "../../src/auth/index.ts";
 import { wallTime, type WallTime } from "../../src/core/index.ts";
-import { NodeCrypto } from "../../src/server/node/crypto.ts";
+import { NodeCrypto } from "../../src/platform/crypto/crypto.ts";
 import { ServiceAccounts, type AccountsSettings } from "../../src/service/accounts.ts";
 import { AccountStore } from "../../src/service/store/account-store.ts";
 import { credsText } from "../../src/auth/keys/creds-text.ts";

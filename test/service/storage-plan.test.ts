@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAccount, createUser, encodeAccount, encodeUser, fmtCreds } from "@nats-io/jwt";
 import { credsAuthenticator } from "@nats-io/transport-node";
-import { NodeCrypto } from "../../src/server/node/crypto.ts";
+import { NodeCrypto } from "../../src/platform/crypto/crypto.ts";
 import { startService } from "../../src/service/index.ts";
 import { initService } from "../../src/service/setup/init.ts";
 import { directory } from "../../src/testing/servers/directory.ts";

@@ -1,4 +1,4 @@
-// Chooses the address that a device dials next, by the rules of src/leaf/remotes.
+// Chooses the address that a device dials next, by the rules of src/runtime/remotes.
 
 package main
 

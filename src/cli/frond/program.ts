@@ -6,7 +6,7 @@ import { drainOutput } from "./text/output.ts";
 import { CliError, errorText } from "./errors.ts";
 import { describeDurationDefaults } from "./flags.ts";
 import { addGlobalFlags } from "./global-flags.ts";
-import { FROND_VERSION } from "../../leaf/runtime/version.ts";
+import { FROND_VERSION } from "../../runtime/version.ts";
 
 /** Adds one command to the program. */
 export type Verb = (program: Command) => void;

@@ -1,8 +1,8 @@
 /** Builds the startup banner of the log: versions, names, and warnings about the configuration. */
 import { mistakeWarnings, type Options, type OptionsOrigin } from "../../config/index.ts";
 import { accountHash, type EngineOptions, type LogLevel } from "../../core/index.ts";
-import { decodeOperator } from "../../server/node/host.ts";
-import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../leaf/runtime/version.ts";
+import { decodeOperator } from "../../platform/host.ts";
+import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../runtime/version.ts";
 
 /** A log line without a connection label. */
 export interface BannerLine {

@@ -3,7 +3,7 @@
  * freed, unless it is at the end of the heap.
  */
 import type { Options } from "../../config/index.ts";
-import { querySystem } from "../../server/node/system-query.ts";
+import { querySystem } from "../../platform/system-query.ts";
 
 const TRIM_INTERVAL = 20_000;
 /** A trim visits every free block, so its pause grows with the heap. */

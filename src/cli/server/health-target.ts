@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Options } from "../../config/index.ts";
-import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
 import { certFilesOf, monitoringUrl } from "../own-address.ts";
 
 export interface HealthTarget {

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import type { PlainOptions } from "../../config/index.ts";
 import { messageOf } from "../../core/index.ts";
-import { nodeHost } from "../../server/node/host.ts";
+import { nodeHost } from "../../platform/host.ts";
 import { reachable, reachableHost, trustOnly } from "../own-address.ts";
 import { type HealthTarget, healthTarget, readHealthFile } from "./health-target.ts";
 import { OptionsSource } from "./options-source.ts";

@@ -1,9 +1,9 @@
 /** Writes the PID file and the ports file, through which other programs find this process. */
 import { closeSync, constants, unlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { fileErrorText } from "../../server/node/os-error.ts";
+import { fileErrorText } from "../../platform/os-error.ts";
 import { openKeepingOwner } from "../../storage/node/ownership.ts";
-import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
 
 /** Writes the PID file, which is never removed, as in nats-server. Errors are fit to print. */
 export function writePidFile(path: string): void {

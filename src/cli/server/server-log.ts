@@ -5,14 +5,14 @@
 import { fstatSync } from "node:fs";
 import type { Options } from "../../config/index.ts";
 import { type LogLevel, loggableLines, messageOf } from "../../core/index.ts";
-import { LogFile } from "../../server/node/files/log-file.ts";
+import { LogFile } from "../../platform/logging/log-file.ts";
 import {
   type LineFormat,
   type LineWriter,
   type Logger,
   StreamLogger,
-} from "../../leaf/runtime/logger.ts";
-import { STDERR } from "../../server/node/standard-error.ts";
+} from "../../runtime/logger.ts";
+import { STDERR } from "../../platform/logging/standard-error.ts";
 import { isJournal, withPriority } from "./stderr.ts";
 
 /** The options that configure the log. */
@@ -128,7 +128,7 @@ async function openDestination(options: LogOptions): Promise<Destination> {
   }
   if (options.syslog || options.remoteSyslog !== null) {
     // Imported lazily, because few servers use syslog.
-    const { openSyslog } = await import("../../server/node/syslog.ts");
+    const { openSyslog } = await import("../../platform/logging/syslog.ts");
     const { debug, trace, remoteSyslog: remote } = options;
     const settings = { debug, trace, remote, tag: "frond-server", pid: process.pid };
     return { ...(await openSyslog(settings)), file: null };

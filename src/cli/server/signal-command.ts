@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { PlainOptions } from "../../config/index.ts";
 import { messageOf } from "../../core/index.ts";
-import { osErrorText } from "../../server/node/os-error.ts";
+import { osErrorText } from "../../platform/os-error.ts";
 import { UsageError } from "./overrides.ts";
 import { printError } from "./stderr.ts";
 

@@ -1,7 +1,7 @@
 /** Prints the server's messages that go to standard error instead of the log. */
 import { fstatSync } from "node:fs";
 import { loggableLines, type LogLevel } from "../../core/index.ts";
-import { querySystem } from "../../server/node/system-query.ts";
+import { querySystem } from "../../platform/system-query.ts";
 
 /** The severities of syslog. */
 const PRIORITIES: Readonly<Record<LogLevel, number>> = {

@@ -8,8 +8,8 @@ import { dirname, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
 import { causeOf, errorOf, loggable, messageOf } from "../../core/index.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
-import { querySystem } from "../../server/node/system-query.ts";
+import { StartError } from "../../runtime/start-error.ts";
+import { querySystem } from "../../platform/system-query.ts";
 import { StorageError } from "../../storage/disk.ts";
 import {
   fileAdvice,

@@ -1,5 +1,5 @@
 /** The texts that `-h`, `-v` and `--help_tls` print. */
-import { FROND_VERSION, NATS_VERSION } from "../../leaf/runtime/version.ts";
+import { FROND_VERSION, NATS_VERSION } from "../../runtime/version.ts";
 import { FLAGS, type Flag, SECTIONS } from "./flags.ts";
 
 /** The first line matches nats-server's, because tools parse it. */

@@ -5,8 +5,8 @@ import { isDeepStrictEqual } from "node:util";
 import { packTar, unpackTar } from "modern-tar";
 import { membersOf } from "../../auth/claims/members.ts";
 import { messageOf, parseJson, printable } from "../../core/index.ts";
-import { writeAtomically } from "../../server/node/files/atomic-write.ts";
-import { nodeHost } from "../../server/node/host.ts";
+import { writeAtomically } from "../../platform/files/atomic-write.ts";
+import { nodeHost } from "../../platform/host.ts";
 import { SetupError } from "./errors.ts";
 
 export const MANIFEST = "archive.json";

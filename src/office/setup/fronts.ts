@@ -2,7 +2,7 @@
 import { FRONT, type Options } from "../../config/index.ts";
 import { messageOf, printable } from "../../core/index.ts";
 import type { StreamDevice } from "../../fleet/contract/rows.ts";
-import type { Managed } from "../../server/node/fleet/config-rules.ts";
+import type { Managed } from "../../server/fleet/config-rules.ts";
 import { BEHIND_FRONTS_TAG, recordFronts } from "../manager/fronts.ts";
 import { groupBy } from "../manager/group-by.ts";
 import type { FleetManager } from "../manager/index.ts";

@@ -3,10 +3,10 @@ import { existsSync, rmSync } from "node:fs";
 import { posix } from "node:path";
 import type { LoadedOptions } from "../../config/index.ts";
 import { messageOf, printable } from "../../core/index.ts";
-import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
-import { nodeHost } from "../../server/node/host.ts";
-import { tlsReadWith } from "../../server/node/platform.ts";
-import { querySystem } from "../../server/node/system-query.ts";
+import { makeFoldersDurably, syncDirectory } from "../../platform/files/durable-folders.ts";
+import { nodeHost } from "../../platform/host.ts";
+import { tlsReadWith } from "../../platform/platform.ts";
+import { querySystem } from "../../platform/system-query.ts";
 import {
   DEVICE_CONF,
   type Files,

@@ -14,7 +14,7 @@ import {
 import { loadNatsServerConfig } from "../../config/load.ts";
 import { neededFiles } from "../../config/named-files.ts";
 import { isBareName } from "../../config/path-options.ts";
-import { includePaths, nodeHost } from "../../server/node/host.ts";
+import { includePaths, nodeHost } from "../../platform/host.ts";
 import { SetupError } from "./errors.ts";
 import { type Files, isManaged, type Manifest, SERVER_CONF } from "./archive.ts";
 import { OfficePositions, type Sources } from "./office-positions.ts";

@@ -1,7 +1,7 @@
 /** Issues and unpacks the archive of a reader: a login that can list a fleet's devices and read their readings. */
 import { rmSync } from "node:fs";
 import { printable } from "../../core/index.ts";
-import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
+import { makeFoldersDurably, syncDirectory } from "../../platform/files/durable-folders.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import { READINGS_STREAM } from "../../fleet/contract/readings.ts";
 import { ACCOUNT_PING } from "../manager/health/servers.ts";

@@ -15,9 +15,9 @@ import {
   checkChangeSize,
   isCredentialsName,
 } from "../../fleet/contract/change.ts";
-import { NodeCrypto } from "../../server/node/crypto.ts";
-import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
-import { nodeHost } from "../../server/node/host.ts";
+import { NodeCrypto } from "../../platform/crypto/crypto.ts";
+import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
+import { nodeHost } from "../../platform/host.ts";
 import { SetupError } from "./errors.ts";
 
 const CRYPTO = new NodeCrypto();

@@ -19,7 +19,7 @@ import {
 } from "../../core/index.ts";
 import { remoteApiImports, withDomains } from "../jetstream/domains.ts";
 import { closeExcess } from "./apply-claims.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { now } from "../../runtime/clock.ts";
 
 const GLOBAL = "$G";
 const DEFAULT_SYSTEM = "$SYS";

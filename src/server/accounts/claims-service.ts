@@ -25,10 +25,10 @@ import {
   type Millis,
   type Subscription,
 } from "../../core/index.ts";
-import { onEngine } from "../../leaf/runtime/background-errors.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { onEngine } from "../../runtime/background-errors.ts";
+import { now } from "../../runtime/clock.ts";
 import { queueMicrotask, setImmediate } from "../../transports/timers.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 
 export interface ClaimsHost {
   readonly engine: Engine;

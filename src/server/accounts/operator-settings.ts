@@ -19,8 +19,8 @@ import {
 } from "../../auth/index.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import { mlDsaKeysOf, type Options, type ResolverOptions } from "../../config/index.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
-import { NATS_VERSION } from "../../leaf/runtime/version.ts";
+import { StartError } from "../../runtime/start-error.ts";
+import { NATS_VERSION } from "../../runtime/version.ts";
 
 export interface OperatorSettings {
   /** Empty where only trusted keys are configured. */

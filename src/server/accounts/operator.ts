@@ -44,12 +44,12 @@ import { validImports, type ValidImports } from "./token-imports.ts";
 import { reloadUrlResolver } from "./url-resolver.ts";
 import { expireLinks, updateLinks } from "./apply-claims.ts";
 import { ClaimsResponder } from "./claims-service.ts";
-import { inBackground, onEngine } from "../../leaf/runtime/background-errors.ts";
+import { inBackground, onEngine } from "../../runtime/background-errors.ts";
 import { accountFacts } from "./operator-facts.ts";
 import { operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 import type { Slices } from "../sliced-tasks.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { StartError } from "../../runtime/start-error.ts";
+import { Timer } from "../../runtime/timer.ts";
 import { loggingRequester } from "../../core/runtime/guard.ts";
 
 /** The directory in which a FULL or CACHE resolver stores its JWTs. */

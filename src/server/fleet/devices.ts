@@ -5,13 +5,13 @@ import { type ClosedState, type Link, messageOf, type Millis } from "../../core/
 import type { Handover } from "../../fleet/device/other-stores.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import { isItemFault, MemoryDisk, StandInDisk } from "../../storage/index.ts";
-import { certificateExpiry } from "../node/fleet/files.ts";
-import type { Remote } from "../../leaf/remotes/remote.ts";
-import type { LockedDisk, OpenDisk } from "../../leaf/spool/slot.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
+import { certificateExpiry } from "./files.ts";
+import type { Remote } from "../../runtime/remotes/remote.ts";
+import type { LockedDisk, OpenDisk } from "../../runtime/spool/slot.ts";
+import { StartError } from "../../runtime/start-error.ts";
 import { FleetDevice, type ManageConfig } from "./device.ts";
 import { configuredLogin, deviceName, type DeviceLogin, loginOf } from "./login.ts";
-import { QueueFolders, readQueue } from "../node/spool/queue-folders.ts";
+import { QueueFolders, readQueue } from "../spool/queue-folders.ts";
 import type { FleetServer, FleetSlot } from "./slot.ts";
 
 interface Entry {

@@ -2,8 +2,8 @@
 import { decoratedJwt, publicKeyOfSeed, unverifiedClaims } from "../../auth/index.ts";
 import type { LeafRemoteOptions, Options, ServerUrl } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
-import type { LeafPlatform } from "../../leaf/runtime/platform.ts";
-import { credentialsInUrl } from "../../leaf/remotes/credentials.ts";
+import type { LeafPlatform } from "../../runtime/platform.ts";
+import { credentialsInUrl } from "../../runtime/remotes/credentials.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 
 const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");

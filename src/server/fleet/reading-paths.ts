@@ -10,8 +10,8 @@ import {
   utf8ToLatin1,
   withName,
 } from "../../core/index.ts";
-import { Selection } from "../../leaf/spool/selection.ts";
-import { wantedSpools } from "../../leaf/spool/wanted.ts";
+import { Selection } from "../../runtime/spool/selection.ts";
+import { wantedSpools } from "../../runtime/spool/wanted.ts";
 import { Prefix } from "../../spool/index.ts";
 
 /** A subject is recent if it was published this close to the device's latest reading. */

@@ -8,12 +8,12 @@ import {
   messageOf,
   type Millis,
 } from "../../core/index.ts";
-import { type FeatureService, FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
-import type { Platform } from "../../leaf/runtime/platform.ts";
-import type { LeafRemotes } from "../../leaf/remotes/leaf-remotes.ts";
-import type { OpenDisk, SpoolSlot, StandIns } from "../../leaf/spool/slot.ts";
+import { type FeatureService, FeatureSlot } from "../../runtime/feature-slot.ts";
+import type { Platform } from "../../runtime/platform.ts";
+import type { LeafRemotes } from "../../runtime/remotes/leaf-remotes.ts";
+import type { OpenDisk, SpoolSlot, StandIns } from "../../runtime/spool/slot.ts";
 import type { JetStreamSlot } from "../jetstream/slot.ts";
-import type { MovesHost } from "../node/spool/folder-moves.ts";
+import type { MovesHost } from "../spool/folder-moves.ts";
 import type { ManageConfig } from "./device.ts";
 import type { FleetDevices } from "./devices.ts";
 

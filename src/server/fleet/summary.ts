@@ -6,8 +6,8 @@ import { commandLosses, queueStatus } from "../../fleet/device/queue-status.ts";
 import { remoteHealth, type SpoolView } from "../../monitoring/index.ts";
 import { streamProblems } from "../../monitoring/endpoints/jetstream-health.ts";
 import { spoolProblems } from "../../monitoring/link-health.ts";
-import type { Remote } from "../../leaf/remotes/remote.ts";
-import { FROND_VERSION } from "../../leaf/runtime/version.ts";
+import type { Remote } from "../../runtime/remotes/remote.ts";
+import { FROND_VERSION } from "../../runtime/version.ts";
 import { hubUrl } from "./login.ts";
 import type { FleetServer } from "./slot.ts";
 

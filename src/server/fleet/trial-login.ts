@@ -10,10 +10,10 @@ import {
   printable,
 } from "../../core/index.ts";
 import { failuresText } from "../../fleet/contract/failures.ts";
-import type { Remote } from "../../leaf/remotes/remote.ts";
+import type { Remote } from "../../runtime/remotes/remote.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import { NodeCrypto } from "../node/crypto.ts";
-import { nodePlatform, type ServerPlatform } from "../node/platform.ts";
+import { NodeCrypto } from "../../platform/crypto/crypto.ts";
+import { nodePlatform, type ServerPlatform } from "../../platform/platform.ts";
 import { FrondServer } from "../server.ts";
 
 const NO_LOG = { debugEnabled: false, traceEnabled: false, log: () => undefined };

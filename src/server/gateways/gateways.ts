@@ -4,11 +4,11 @@ import { type EngineObserver, type EngineOptions, type Link, quoteText } from ".
 import type { GatewayView } from "../../monitoring/index.ts";
 import { isWildcard, joinHostPort } from "../../transports/address-format.ts";
 import type { Wire } from "../../transports/wire.ts";
-import { inBackground } from "../../leaf/runtime/background-errors.ts";
-import { now } from "../../leaf/runtime/clock.ts";
-import { Connection } from "../../leaf/runtime/connection.ts";
-import { authTimeout, splitAdvertise, TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
-import type { Connector } from "../../leaf/runtime/platform.ts";
+import { inBackground } from "../../runtime/background-errors.ts";
+import { now } from "../../runtime/clock.ts";
+import { Connection } from "../../runtime/connection.ts";
+import { authTimeout, splitAdvertise, TLS_TIMEOUT } from "../../runtime/engine-options.ts";
+import type { Connector } from "../../runtime/platform.ts";
 import { routeAuthorizer } from "../routes/authorize.ts";
 import type { RoutesHost } from "../routes/host.ts";
 import { addressOf, type RemoteGateway, RemoteGateways } from "./remotes.ts";

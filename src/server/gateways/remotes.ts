@@ -6,7 +6,7 @@ import { parseServerUrl, type ServerUrl } from "../../config/index.ts";
 import type { DialPolicy, GatewaySpec, KnownCluster, Link, Millis } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { DialLoop } from "../dial-loop.ts";
-import type { Runtime } from "../../leaf/runtime/platform.ts";
+import type { Runtime } from "../../runtime/platform.ts";
 
 const DELAY: Millis = 1000;
 const MAX_DELAY: Millis = 30_000;

@@ -1,11 +1,11 @@
 /** Starts and stops JetStream to match the options, also at a reload. */
-import { FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
+import { FeatureSlot } from "../../runtime/feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import { type Engine, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
 import type { StreamWatcher } from "../../jetstream/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { OperatorMode } from "../accounts/operator.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
+import { StartError } from "../../runtime/start-error.ts";
 import type { JetStreamService } from "./service.ts";
 
 export interface JetStreamServer {

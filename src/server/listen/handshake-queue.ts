@@ -8,7 +8,7 @@
  * while the devices that have logged in already wait for a front's cluster.
  */
 import type { Millis } from "../../core/index.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 
 const STARTS_PER_TURN = 4;
 /** 5,000 devices then log in before they give up their first attempts, after five minutes. */

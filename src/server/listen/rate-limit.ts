@@ -1,6 +1,6 @@
 /** Limits how many connections are served per second, as for `connection_rate_limit`. */
 import type { Millis } from "../../core/index.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 
 const WINDOW_MS = 1000;
 

@@ -4,8 +4,8 @@
  * oldest is evicted, because a new connection has had no time to authenticate.
  */
 import { IdMap } from "../../core/index.ts";
-import type { Connection } from "../../leaf/runtime/connection.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import type { Connection } from "../../runtime/connection.ts";
+import { Timer } from "../../runtime/timer.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 
 const REPORT_MS = 1000;

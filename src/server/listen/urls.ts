@@ -7,7 +7,7 @@ import { SocketAddress } from "node:net";
 import os, { type NetworkInterfaceInfo } from "node:os";
 import { isWildcard, joinHostPort } from "../../transports/address-format.ts";
 import { type BoundAddress } from "../../transports/node/index.ts";
-import { querySystem } from "../node/system-query.ts";
+import { querySystem } from "../../platform/system-query.ts";
 
 type Interface = Pick<NetworkInterfaceInfo, "address" | "family" | "internal">;
 

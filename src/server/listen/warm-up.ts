@@ -9,8 +9,8 @@ import { accept, newAttempt } from "../../auth/login-attempt.ts";
 import { latin1Bytes } from "../../core/bytes/ascii.ts";
 import { type Authenticator, Engine } from "../../core/index.ts";
 import { setImmediate } from "../../transports/timers.ts";
-import { now } from "../../leaf/runtime/clock.ts";
-import { ConnectionHub } from "../../leaf/runtime/connection.ts";
+import { now } from "../../runtime/clock.ts";
+import { ConnectionHub } from "../../runtime/connection.ts";
 
 /** Lines with two spaces, as some clients write them, take another path through the parser. */
 const INPUT = [

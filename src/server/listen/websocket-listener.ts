@@ -19,8 +19,8 @@ import {
   reportHandshakeLimit,
   type AcceptHost,
 } from "./accept.ts";
-import { Connection } from "../../leaf/runtime/connection.ts";
-import { TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
+import { Connection } from "../../runtime/connection.ts";
+import { TLS_TIMEOUT } from "../../runtime/engine-options.ts";
 import { HANDSHAKE_MS } from "../../transports/node/websocket/websocket-accept.ts";
 
 export interface WebSocketRules {

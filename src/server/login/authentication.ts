@@ -23,7 +23,7 @@ import type {
 import { admissionTable, authOptions } from "./auth-options.ts";
 import { reviewLink, reviewLinksOf } from "./callout-review.ts";
 import { Callout, hasAccount } from "./callout.ts";
-import { onEngine } from "../../leaf/runtime/background-errors.ts";
+import { onEngine } from "../../runtime/background-errors.ts";
 import { OperatorMode, type OperatorHost } from "../accounts/operator.ts";
 import { ProgramUsers } from "../program/authenticate.ts";
 import type { OperatorSettings } from "../accounts/operator-settings.ts";

@@ -2,7 +2,7 @@
 import { type CalloutAuthenticator, grantOf } from "../../auth/index.ts";
 import type { AuthRequest, Engine, Link, RefusedUser, Task } from "../../core/index.ts";
 import { clientAuthRequest } from "../../core/links/client/login.ts";
-import { onEngine } from "../../leaf/runtime/background-errors.ts";
+import { onEngine } from "../../runtime/background-errors.ts";
 import { guarded } from "../../core/runtime/guard.ts";
 
 interface ReviewHost {

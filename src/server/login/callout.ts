@@ -15,10 +15,10 @@ import {
 import type { Options } from "../../config/index.ts";
 import { latin1Bytes, utf8ToLatin1, type Millis, type Subscription } from "../../core/index.ts";
 import type { AuthenticationHost } from "./authentication.ts";
-import { onEngine } from "../../leaf/runtime/background-errors.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { onEngine } from "../../runtime/background-errors.ts";
+import { now } from "../../runtime/clock.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 
 /** The keys with which this server signs and encrypts callout requests. */
 export interface ServerKeys {

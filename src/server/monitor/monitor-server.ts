@@ -23,11 +23,11 @@ import {
   serverSocket,
   type ServerTls,
 } from "../../transports/node/index.ts";
-import { isKnownHost } from "../node/dashboard/http.ts";
-import { isDashboardPath } from "../node/dashboard/slot.ts";
-import { listenErrorText } from "../node/os-error.ts";
+import { isKnownHost } from "../dashboard/http.ts";
+import { isDashboardPath } from "../dashboard/slot.ts";
+import { listenErrorText } from "../../platform/os-error.ts";
 import { encoded, Latest, type Slices } from "../sliced-tasks.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
+import { StartError } from "../../runtime/start-error.ts";
 import { performanceNow, setImmediate } from "../../transports/timers.ts";
 import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";
 import { ResponseDeadline } from "../../transports/node/http/response-deadline.ts";

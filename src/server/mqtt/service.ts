@@ -20,9 +20,9 @@ import {
   type StoreLocation,
   subjectMeantBy,
 } from "../../mqtt/index.ts";
-import { now } from "../../leaf/runtime/clock.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
-import { FROND_VERSION } from "../../leaf/runtime/version.ts";
+import { now } from "../../runtime/clock.ts";
+import { Timer } from "../../runtime/timer.ts";
+import { FROND_VERSION } from "../../runtime/version.ts";
 import { listedUsers, watchLogin } from "./logins.ts";
 import type { MqttServer } from "./slot.ts";
 

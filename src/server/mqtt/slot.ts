@@ -1,6 +1,6 @@
 /** Starts the MQTT broker if the `mqtt` block has a port. A reload cannot switch it on or off. */
 import type { OperatorAccounts } from "../../auth/index.ts";
-import { FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
+import { FeatureSlot } from "../../runtime/feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine, Link } from "../../core/index.ts";
 import type { LocalMessages } from "../../mqtt/index.ts";

@@ -1,7 +1,7 @@
 /** Implements the conditions of `server.ready` for cluster members and gateways. */
 import { membersFault } from "../../monitoring/index.ts";
 import type { FrondServer } from "../server.ts";
-import { until } from "../../leaf/program/ready.ts";
+import { until } from "../../runtime/program/ready.ts";
 
 /** Resolves when the cluster has `wanted` servers, this one included. */
 export function membersReady(server: FrondServer, wanted: number, timeout: number): Promise<void> {

@@ -15,9 +15,9 @@ import {
   type OptionsInput,
   type PlainOptions,
 } from "../../config/index.ts";
-import type { LogSink } from "../../leaf/program/log.ts";
+import type { LogSink } from "../../runtime/program/log.ts";
 import type { Authenticate } from "./authenticate.ts";
-import { StartError } from "../../leaf/runtime/start-error.ts";
+import { StartError } from "../../runtime/start-error.ts";
 
 /**
  * The `mqtt` block, or a boolean. Booleans match through `valueOf`, and not as a union, so that

@@ -1,6 +1,6 @@
 /** An embedded server's log, which shows warnings about the options even without a `log` function. */
 import type { Options } from "../../config/index.ts";
-import { type LogSink, ProgramLog } from "../../leaf/program/log.ts";
+import { type LogSink, ProgramLog } from "../../runtime/program/log.ts";
 
 export class WarningLog extends ProgramLog {
   #hasSink: boolean;

@@ -2,7 +2,7 @@
 import { grantOf } from "../../auth/index.ts";
 import { detached, type Link } from "../../core/index.ts";
 import { announcedName, hasName, type KnownDevice } from "../../monitoring/index.ts";
-import { authenticatedName, provenUser } from "../../leaf/spool/leaf-entries.ts";
+import { authenticatedName, provenUser } from "../../runtime/spool/leaf-entries.ts";
 
 /** The memory of an entry without its strings. */
 const ENTRY_BYTES = 400;

@@ -10,9 +10,9 @@ import {
   utf8Text,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { now } from "../../runtime/clock.ts";
 import type { SystemBus } from "../system/bus.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 import type { Roster } from "./roster.ts";
 
 const { listOf, readStruct, string, struct } = json;

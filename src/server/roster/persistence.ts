@@ -1,8 +1,8 @@
 /** Loads a roster from its folder, and writes its changes there in batches. */
 import { internalErrorText, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
-import { date } from "../../leaf/runtime/clock.ts";
-import { openRosterFolder, type RosterFolder } from "../node/roster-folder.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { date } from "../../runtime/clock.ts";
+import { openRosterFolder, type RosterFolder } from "./roster-folder.ts";
+import { Timer } from "../../runtime/timer.ts";
 import type { RosterEntry } from "./entry.ts";
 import type { Roster } from "./roster.ts";
 

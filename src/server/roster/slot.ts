@@ -5,11 +5,11 @@
 import type { Options } from "../../config/index.ts";
 import { type Engine, type Link, type LogLevel, messageOf, quoteText } from "../../core/index.ts";
 import { isOnline } from "../../monitoring/index.ts";
-import { inBackground } from "../../leaf/runtime/background-errors.ts";
-import { date, now } from "../../leaf/runtime/clock.ts";
-import { type FeatureService, FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
-import type { LinkSpool } from "../../leaf/spool/link-spool.ts";
-import type { SpoolSlot } from "../../leaf/spool/slot.ts";
+import { inBackground } from "../../runtime/background-errors.ts";
+import { date, now } from "../../runtime/clock.ts";
+import { type FeatureService, FeatureSlot } from "../../runtime/feature-slot.ts";
+import type { LinkSpool } from "../../runtime/spool/link-spool.ts";
+import type { SpoolSlot } from "../../runtime/spool/slot.ts";
 import type { System } from "../system/system.ts";
 import { entriesNamed, type RosterEntry } from "./entry.ts";
 import { MemberSightings } from "./members.ts";

@@ -4,7 +4,7 @@
  */
 import type { EngineOptions, MemberInfo } from "../../core/index.ts";
 import { isWildcard, joinHostPort } from "../../transports/address-format.ts";
-import { parseAdvertise } from "../../leaf/runtime/advertise.ts";
+import { parseAdvertise } from "../../runtime/advertise.ts";
 import { reachableAddresses } from "../listen/urls.ts";
 import { sendInfoToClients } from "../announce-info.ts";
 import type { RoutesHost } from "./host.ts";

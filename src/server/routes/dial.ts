@@ -5,10 +5,10 @@
 import type { ServerUrl } from "../../config/index.ts";
 import { type DialPolicy, type GossipMode, isAddress, type Link } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import { inBackground } from "../../leaf/runtime/background-errors.ts";
+import { inBackground } from "../../runtime/background-errors.ts";
 import { DialLoop } from "../dial-loop.ts";
-import { TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
-import type { Runtime } from "../../leaf/runtime/platform.ts";
+import { TLS_TIMEOUT } from "../../runtime/engine-options.ts";
+import type { Runtime } from "../../runtime/platform.ts";
 import type { Routes } from "./routes.ts";
 
 const DIAL_TIMEOUT = 1000;

@@ -16,8 +16,8 @@ import {
   type Millis,
   type Task,
 } from "../../core/index.ts";
-import type { Platform } from "../../leaf/runtime/platform.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import type { Platform } from "../../runtime/platform.ts";
+import { Timer } from "../../runtime/timer.ts";
 import { failingRoutes, type FrontView, type MonitorState } from "../../monitoring/index.ts";
 import type { HandshakeQueue } from "../listen/handshake-queue.ts";
 import { BatchWindow } from "./batch-window.ts";

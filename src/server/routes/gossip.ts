@@ -15,7 +15,7 @@ import {
   type Millis,
   type RouteSpec,
 } from "../../core/index.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 import type { RoutesHost } from "./host.ts";
 
 /** Suppressed news is collected for this long, while the usual dials complete. */

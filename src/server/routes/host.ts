@@ -1,9 +1,9 @@
 /** What the routes need of the server they belong to. */
 import type { Options } from "../../config/index.ts";
 import type { ClosedState, Engine, Link, LogLevel } from "../../core/index.ts";
-import type { ConnectionHub } from "../../leaf/runtime/connection.ts";
+import type { ConnectionHub } from "../../runtime/connection.ts";
 import type { Listeners } from "../listen/listeners.ts";
-import type { Platform } from "../../leaf/runtime/platform.ts";
+import type { Platform } from "../../runtime/platform.ts";
 
 export interface RoutesHost {
   readonly hub: ConnectionHub;

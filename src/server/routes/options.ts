@@ -2,9 +2,9 @@
 import type { ClusterOptions, Options } from "../../config/index.ts";
 import type { RouteOptions } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import { parseAdvertise } from "../../leaf/runtime/advertise.ts";
+import { parseAdvertise } from "../../runtime/advertise.ts";
 import type { Urls } from "./addresses.ts";
-import { TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
+import { TLS_TIMEOUT } from "../../runtime/engine-options.ts";
 
 const AUTH_TIMEOUT = 2000;
 const MAX_PING_INTERVAL = 30_000;

@@ -19,10 +19,10 @@ import {
 } from "../../core/index.ts";
 import { routeLinks } from "../../monitoring/index.ts";
 import type { Wire } from "../../transports/wire.ts";
-import type { Connector } from "../../leaf/runtime/platform.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import type { Connector } from "../../runtime/platform.ts";
+import { now } from "../../runtime/clock.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import { Connection } from "../../leaf/runtime/connection.ts";
+import { Connection } from "../../runtime/connection.ts";
 import { addressesToSelf } from "../listen/urls.ts";
 import { routeAuthorizer } from "./authorize.ts";
 import { RouteDial, type RouteTarget } from "./dial.ts";

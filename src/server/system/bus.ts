@@ -31,7 +31,7 @@ import {
   type JsonObject,
   type MonitorState,
 } from "../../monitoring/index.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { now } from "../../runtime/clock.ts";
 import { encoded, type Slices } from "../sliced-tasks.ts";
 import { snappyFramed } from "./snappy.ts";
 

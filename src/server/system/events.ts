@@ -22,10 +22,10 @@ import {
   type JsonObject,
   type MonitorState,
 } from "../../monitoring/index.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { now } from "../../runtime/clock.ts";
 import type { SystemBus } from "./bus.ts";
 import type { SystemPeers } from "./peers.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 
 const CONNECT = "io.nats.server.advisory.v1.client_connect";
 const DISCONNECT = "io.nats.server.advisory.v1.client_disconnect";

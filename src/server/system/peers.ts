@@ -10,9 +10,9 @@ import {
   type Millis,
   utf8Text,
 } from "../../core/index.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 import { closeYoungest } from "../accounts/apply-claims.ts";
-import { now } from "../../leaf/runtime/clock.ts";
+import { now } from "../../runtime/clock.ts";
 import type { SystemBus } from "./bus.ts";
 
 /** A server that is silent for this long is considered gone. Servers report every ten seconds. */

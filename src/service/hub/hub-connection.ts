@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import type { Authenticator, NatsConnection } from "@nats-io/transport-node";
 import { type Crypto, sections, signNonce } from "../../auth/index.ts";
-import { connectOverTcp } from "../../server/node/client-transport.ts";
-import { connectInProcess } from "../../server/node/connect.ts";
-import type { InProcessConnector } from "../../leaf/program/in-process.ts";
+import { connectOverTcp } from "../../platform/clients/client-transport.ts";
+import { connectInProcess } from "../../platform/clients/connect.ts";
+import type { InProcessConnector } from "../../runtime/program/in-process.ts";
 import { systemRoots, trustAnchors } from "../../transports/node/index.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
 

@@ -5,8 +5,8 @@ import MimeNode from "nodemailer/lib/mime-node";
 import type { MailOptions } from "../options.ts";
 import { mailboxOf, oneLine, readAddress } from "./mail-address.ts";
 import { type Delivery, deliver } from "./smtp.ts";
-import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
-import { writeAtomically } from "../../server/node/files/atomic-write.ts";
+import { makeFoldersDurably } from "../../platform/files/durable-folders.ts";
+import { writeAtomically } from "../../platform/files/atomic-write.ts";
 
 export interface Mail {
   readonly to: string;

@@ -6,8 +6,8 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { UsageState } from "./usage.ts";
-import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
-import { writeAtomically } from "../../server/node/files/atomic-write.ts";
+import { makeFoldersDurably } from "../../platform/files/durable-folders.ts";
+import { writeAtomically } from "../../platform/files/atomic-write.ts";
 
 const DAY = /^\d{4}-\d\d-\d\d\.json$/;
 

@@ -11,7 +11,7 @@ import {
   type OperatorClaims,
 } from "../../auth/index.ts";
 import { loadConfig, refuseIdleProtections, type LoadedOptions } from "../../config/index.ts";
-import { decodeOperator, nodeHost } from "../../server/node/host.ts";
+import { decodeOperator, nodeHost } from "../../platform/host.ts";
 import { OPTIONS } from "../../config/tables/schema.ts";
 import { hostBelow, withPathsBelow } from "./folder-paths.ts";
 import type { Certificate } from "../http/http-server.ts";

@@ -13,16 +13,16 @@ import {
   type Crypto,
   type KeyKind,
 } from "../../auth/index.ts";
-import { nodeHost } from "../../server/node/host.ts";
-import { syncDirectorySync, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
-import { writeSynced } from "../../server/node/files/atomic-write.ts";
+import { nodeHost } from "../../platform/host.ts";
+import { syncDirectorySync, tryMakeFolders } from "../../platform/files/durable-folders.ts";
+import { writeSynced } from "../../platform/files/atomic-write.ts";
 import { isUnused, ownNames } from "./unused-folder.ts";
 import { credsText } from "../../auth/keys/creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
 import { readPlans } from "../options.ts";
 import { DEFAULT_PLANS, type Plan } from "../plans/plan.ts";
-import { freePorts } from "../../server/node/free-ports.ts";
+import { freePorts } from "../../platform/free-ports.ts";
 
 export interface InitOptions {
   readonly name: string;

@@ -8,8 +8,8 @@ import {
   publicKeyOfSeed,
   type Crypto,
 } from "../../auth/index.ts";
-import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
-import { syncDirectorySync } from "../../server/node/files/durable-folders.ts";
+import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
+import { syncDirectorySync } from "../../platform/files/durable-folders.ts";
 import { FILES, seedFiles } from "./folder.ts";
 import { newKey } from "./init.ts";
 

@@ -18,8 +18,8 @@ import type { TokenFault } from "../stored-token.ts";
 import type { AccountRow } from "./account-row.ts";
 import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
-import { syncDirectorySync, makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
-import { hasCode } from "../../server/node/os-error.ts";
+import { syncDirectorySync, makeFoldersDurably } from "../../platform/files/durable-folders.ts";
+import { hasCode } from "../../platform/os-error.ts";
 import { isUnused, ownNames } from "../setup/unused-folder.ts";
 import { NodeDisk } from "./node-disk.ts";
 

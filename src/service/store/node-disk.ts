@@ -10,9 +10,9 @@ import { type FileHandle, open, readdir, readFile, rename } from "node:fs/promis
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { ServiceDisk } from "./disk.ts";
-import { syncDirectory, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
-import { hasCode } from "../../server/node/os-error.ts";
-import { writeAtomically, writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { syncDirectory, tryMakeFolders } from "../../platform/files/durable-folders.ts";
+import { hasCode } from "../../platform/os-error.ts";
+import { writeAtomically, writeAtomicallySync } from "../../platform/files/atomic-write.ts";
 
 const SUFFIX = ".jwt";
 const MODE = 0o600;

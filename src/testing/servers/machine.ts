@@ -1,6 +1,6 @@
 /** What a test server keeps through a crash or a restart: its options, its ports and its disks. */
 import { Server, type StartOptions } from "../../server/index.ts";
-import { startInner } from "../../server/node/start.ts";
+import { startInner } from "../../server/program/start.ts";
 import { TestDisks } from "./test-disks.ts";
 
 const machines = new WeakMap<Server, Machine>();

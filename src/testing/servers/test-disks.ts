@@ -1,5 +1,5 @@
 /** The disks in memory that keep a test server's streams and spools from one run to the next. */
-import type { LockedDisk } from "../../leaf/spool/slot.ts";
+import type { LockedDisk } from "../../runtime/spool/slot.ts";
 import type { StandInDisks } from "../../server/server-deps.ts";
 import { type Completion, MemoryDisk } from "../../storage/index.ts";
 

@@ -8,7 +8,7 @@ import {
   type RemoteSpec,
 } from "../../core/index.ts";
 import { DialLoop } from "../../server/dial-loop.ts";
-import { Timer } from "../../leaf/runtime/timer.ts";
+import { Timer } from "../../runtime/timer.ts";
 import { remoteSpec } from "../fixtures.ts";
 import { FAST_LINE, type LineOptions, type SimConnection } from "./network.ts";
 import type { SimServer } from "./sim-server.ts";

@@ -21,8 +21,8 @@ import {
   wallTime,
   type WallTime,
 } from "../../core/index.ts";
-import { EngineTimer } from "../../leaf/runtime/engine-timer.ts";
-import type { Runtime } from "../../leaf/runtime/platform.ts";
+import { EngineTimer } from "../../runtime/engine-timer.ts";
+import type { Runtime } from "../../runtime/platform.ts";
 import { DEFECT, Defects } from "../checks/injected-defects.ts";
 import {
   engineOptions,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { turnLimiter } from "../../../src/leaf/runtime/turn-limiter.ts";
+import { turnLimiter } from "../../../src/runtime/turn-limiter.ts";
 import { Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { slowTest } from "../../support/slow.ts";

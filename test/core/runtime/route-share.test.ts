@@ -5,7 +5,7 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Link } from "../../../src/core/index.ts";
-import { turnLimiter } from "../../../src/leaf/runtime/turn-limiter.ts";
+import { turnLimiter } from "../../../src/runtime/turn-limiter.ts";
 import { Mesh } from "../links/route/mesh.ts";
 
 /** In milliseconds. */

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { encodeChecked } from "../../../src/core/bytes/base32.ts";
-import { NodeCrypto } from "../../../src/server/node/crypto.ts";
+import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { MlDsaKey } from "../../auth/ml-dsa-keys.ts";

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { shortCause } from "../../../src/monitoring/link-status.ts";
-import { datedRefusal } from "../../../src/leaf/remotes/login-dates.ts";
+import { datedRefusal } from "../../../src/runtime/remotes/login-dates.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";

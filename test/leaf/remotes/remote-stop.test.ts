@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type LeafRemoteOptions, optionsFromObject } from "../../../src/config/index.ts";
-import { nodePlatform } from "../../../src/server/node/platform.ts";
-import type { RemoteHost } from "../../../src/leaf/remotes/host.ts";
-import { Remote } from "../../../src/leaf/remotes/remote.ts";
+import { nodePlatform } from "../../../src/platform/platform.ts";
+import type { RemoteHost } from "../../../src/runtime/remotes/host.ts";
+import { Remote } from "../../../src/runtime/remotes/remote.ts";
 
 /** A port that takes connections, and a remote's options for it. */
 async function listener(t: TestContext): Promise<LeafRemoteOptions> {

@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { linkHealth, type LinkzReport } from "../../../src/monitoring/index.ts";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
-import { RuntimeMeter } from "../../../src/server/node/diagnostics/runtime-meter.ts";
+import { RuntimeMeter } from "../../../src/platform/meters/runtime-meter.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { samplesOf } from "../../support/prometheus.ts";
 import { issue, saved } from "../../transports/x509.ts";

@@ -1,9 +1,9 @@
 /** The two clocks of a server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { date, now, watchClock } from "../../../src/leaf/runtime/clock.ts";
-import { NodeCrypto } from "../../../src/server/node/crypto.ts";
-import { machineUptime } from "../../../src/server/node/world.ts";
+import { date, now, watchClock } from "../../../src/runtime/clock.ts";
+import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
+import { machineUptime } from "../../../src/platform/world.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
 import { Operator, present, request, seconds, user } from "../../server/operators.ts";

@@ -1,7 +1,7 @@
 /** What the driver does around each call of the engine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ConnectionHub } from "../../../src/leaf/runtime/connection.ts";
+import { ConnectionHub } from "../../../src/runtime/connection.ts";
 import type { Engine } from "../../../src/core/index.ts";
 
 test("deadlines are looked at after everything that can set one", () => {

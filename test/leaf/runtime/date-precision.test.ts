@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { extname } from "node:path";
 import { test } from "node:test";
-import type * as Clock from "../../../src/leaf/runtime/clock.ts";
+import type * as Clock from "../../../src/runtime/clock.ts";
 
-const path = `../../../src/leaf/runtime/clock${extname(import.meta.url)}?precision`;
+const path = `../../../src/runtime/clock${extname(import.meta.url)}?precision`;
 const copy = new URL(path, import.meta.url).href;
 /** The precision of a double at the magnitude of a date, with a margin. */
 const ROUNDING = 0.002;

@@ -1,11 +1,11 @@
 /** The clocks of a machine that slept. */
 import assert from "node:assert/strict";
-import type * as Clock from "../../../src/leaf/runtime/clock.ts";
+import type * as Clock from "../../../src/runtime/clock.ts";
 import { moduleUrl } from "../../support/root.ts";
 import { slowTest } from "../../support/slow.ts";
 
 // A copy of its own, as the module remembers each sleep.
-const copy = `${moduleUrl("src/leaf/runtime/clock").href}?asleep`;
+const copy = `${moduleUrl("src/runtime/clock").href}?asleep`;
 const { date, now, watchClock } = (await import(copy)) as typeof Clock;
 
 const NIGHT = 8 * 3_600_000;

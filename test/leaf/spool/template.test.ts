@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { writeRequest } from "../../../src/server/node/roster-folder.ts";
+import { writeRequest } from "../../../src/server/roster/roster-folder.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";

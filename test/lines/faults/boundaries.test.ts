@@ -20,7 +20,7 @@ import { ERRORS, type Fault, type Files, isWithin } from "./card.ts";
 import { ACCOUNTS, configOf, consumerOf, CONSUMERS, Plant, STREAMS } from "./plant.ts";
 
 const { folderName } = await import("../../../src/storage/index.ts");
-const { FolderRetries } = await import("../../../src/server/node/files/folder-retries.ts");
+const { FolderRetries } = await import("../../../src/server/spool/folder-retries.ts");
 
 // The wait at the start takes real time, so each case gets one round of it.
 mock.method(FolderRetries.prototype, "atStart", function (this: { tryNow(): Promise<void> }) {

@@ -4,7 +4,7 @@
  */
 import { equal, ok } from "node:assert/strict";
 import type { FrondServer } from "../../../src/server/server.ts";
-import type { ProgramClient } from "../../../src/leaf/program/client.ts";
+import type { ProgramClient } from "../../../src/runtime/program/client.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import type { Loose } from "../../jetstream/harness.ts";
 import { type Accept, connectOver, MINUTE, SECOND, startSimulated } from "../site.ts";
@@ -12,10 +12,10 @@ import { run, runUntil, settled } from "../virtual-time.ts";
 import { Card, type Files } from "./card.ts";
 
 const { Harness, START } = await import("../../jetstream/harness.ts");
-const { ProgramClients } = await import("../../../src/leaf/program/clients.ts");
+const { ProgramClients } = await import("../../../src/runtime/program/clients.ts");
 const { answer } = await import("../../../src/monitoring/endpoints.ts");
 const { FleetManager } = await import("../../../src/office/manager/index.ts");
-const { connectInProcess } = await import("../../../src/server/node/connect.ts");
+const { connectInProcess } = await import("../../../src/platform/clients/connect.ts");
 const { readFile } = await import("../../../src/storage/index.ts");
 const { Line } = await import("../line.ts");
 

@@ -10,8 +10,8 @@ import {
   serialOf,
   withSerial,
 } from "../../../src/fleet/contract/change.ts";
-import { NodeCrypto } from "../../../src/server/node/crypto.ts";
-import { ConfigFolder } from "../../../src/server/node/fleet/config-folder.ts";
+import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
+import { ConfigFolder } from "../../../src/server/fleet/config-folder.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { seedsOf } from "../../support/seeds.ts";

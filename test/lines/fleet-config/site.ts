@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { LoadedOptions } from "../../../src/config/index.ts";
 import type { RequestOptions } from "../../../src/office/manager/index.ts";
-import type { Connector } from "../../../src/leaf/runtime/platform.ts";
+import type { Connector } from "../../../src/runtime/platform.ts";
 import type { FrondServer } from "../../../src/server/server.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { finished, FleetSite, type FleetSiteOptions, MINUTE, SECOND } from "../fleet-site.ts";
@@ -15,8 +15,8 @@ import { type Files, readFiles, writeFiles } from "./files.ts";
 const { ensureConfigKey, signChange } = await import("../../../src/office/setup/signing.ts");
 const { OptionsSource } = await import("../../../src/cli/server/options-source.ts");
 const { oneAtATime } = await import("../../../src/cli/server/reloads.ts");
-const { configSupport } = await import("../../../src/server/node/fleet/remote-config.ts");
-const { nodeHost } = await import("../../../src/server/node/host.ts");
+const { configSupport } = await import("../../../src/server/fleet/remote-config.ts");
+const { nodeHost } = await import("../../../src/platform/host.ts");
 // Virtual time would race ahead while a module loads.
 await import("../../../src/server/reload.ts");
 

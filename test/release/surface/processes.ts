@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { formatLine } from "../../../src/leaf/runtime/logger.ts";
+import { formatLine } from "../../../src/runtime/logger.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { testServer } from "../../../src/testing/servers/servers.ts";
 import { Desk, Running } from "../../cli/frond-helpers.ts";

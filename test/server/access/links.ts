@@ -1,7 +1,7 @@
 /** Links of every kind, driven on the wire. A link's access is the set of test messages that it receives. */
 import type { TestContext } from "node:test";
 import { utf8Bytes, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { now } from "../../../src/leaf/runtime/clock.ts";
+import { now } from "../../../src/runtime/clock.ts";
 import type { Server } from "../../../src/server/index.ts";
 import { mqttConnect, type Site, type Way } from "../login/admission-site.ts";
 import { dialPlain, type Peer, until } from "../peers.ts";

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import type { StartOptions } from "../../../src/server/index.ts";
-import { runWatched } from "../../../src/leaf/program/handler-watch.ts";
+import { runWatched } from "../../../src/runtime/program/handler-watch.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { Client as JetStream } from "../jetstream/client.ts";

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { findMistakes, loadConfigText, validateOptions } from "../../../src/config/index.ts";
-import { nodeHost } from "../../../src/server/node/host.ts";
+import { nodeHost } from "../../../src/platform/host.ts";
 
 const load = (text: string) => loadConfigText(nodeHost(), text);
 const advice = (text: string) =>

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { type StartOptions, startServer } from "../../../src/server/index.ts";
-import { memoryGuard } from "../../../src/server/node/memory-guard.ts";
+import { memoryGuard } from "../../../src/server/jetstream/memory-guard.ts";
 
 const MIB = 2 ** 20;
 const MESSAGE = new Uint8Array(MIB - 100);

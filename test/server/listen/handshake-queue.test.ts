@@ -6,7 +6,7 @@ import { connect, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { connect as connectTls, TLSSocket } from "node:tls";
-import { Timer } from "../../../src/leaf/runtime/timer.ts";
+import { Timer } from "../../../src/runtime/timer.ts";
 import { HandshakeQueue } from "../../../src/server/listen/handshake-queue.ts";
 import { slowTest } from "../../support/slow.ts";
 import { dialPlain, logged, makeCertificate, start, until } from "../peers.ts";

@@ -5,7 +5,7 @@ import { createServer, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { buildClientTls } from "../../../src/transports/node/index.ts";
-import { accountGet } from "../../../src/server/node/resolver-http.ts";
+import { accountGet } from "../../../src/server/accounts/resolver-http.ts";
 import { start, until } from "../peers.ts";
 
 async function listen(

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { after, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { hashSync } from "bcryptjs";
-import { BcryptPool } from "../../../src/server/node/bcrypt-pool.ts";
+import { BcryptPool } from "../../../src/platform/crypto/bcrypt-pool.ts";
 import { start, until } from "../peers.ts";
 import { slowTest } from "../../support/slow.ts";
 

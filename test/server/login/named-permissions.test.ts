@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { loadConfigText } from "../../../src/config/index.ts";
-import { nodeHost } from "../../../src/server/node/host.ts";
+import { nodeHost } from "../../../src/platform/host.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start } from "../peers.ts";
 import { Inbox } from "../spool/site.ts";

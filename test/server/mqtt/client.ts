@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { type Server, type StartOptions, startServer } from "../../../src/server/index.ts";
-import { Connection } from "../../../src/leaf/runtime/connection.ts";
+import { Connection } from "../../../src/runtime/connection.ts";
 import { dialPlain, until } from "../peers.ts";
 
 export const [CONNACK, PUBACK, PUBREC, PUBREL, PUBCOMP] = [2, 4, 5, 6, 7];

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { loadConfig } from "../../../src/config/index.ts";
-import { nodeHost } from "../../../src/server/node/host.ts";
+import { nodeHost } from "../../../src/platform/host.ts";
 
 const ENCODINGS = {
   "UTF-8": (text: string) => Buffer.from(text),

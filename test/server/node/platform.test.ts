@@ -4,9 +4,9 @@ import os from "node:os";
 import { posix, win32 } from "node:path";
 import { Writable } from "node:stream";
 import { test } from "node:test";
-import { includePaths } from "../../../src/server/node/host.ts";
-import { openLoggerCommand } from "../../../src/server/node/logger-command.ts";
-import { ProcessMeter } from "../../../src/server/node/process-meter.ts";
+import { includePaths } from "../../../src/platform/host.ts";
+import { openLoggerCommand } from "../../../src/platform/logging/logger-command.ts";
+import { ProcessMeter } from "../../../src/platform/meters/process-meter.ts";
 import { start } from "../peers.ts";
 
 const fail = () => assert.fail("blocked");

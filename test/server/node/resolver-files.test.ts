@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { JwtDirectory } from "../../../src/server/node/files/resolver-files.ts";
+import { JwtDirectory } from "../../../src/server/accounts/resolver-files.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 
 test("JWTs in the shared directory are not copied, and differing ones are stored in the resolver's own", () => {

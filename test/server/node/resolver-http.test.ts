@@ -6,7 +6,7 @@ import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { accountGet } from "../../../src/server/node/resolver-http.ts";
+import { accountGet } from "../../../src/server/accounts/resolver-http.ts";
 import { buildClientTls, type TlsSettings } from "../../../src/transports/node/index.ts";
 import { makeCertificates, tlsSettings } from "../../transports/certificates.ts";
 

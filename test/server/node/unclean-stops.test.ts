@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Status } from "../../../src/fleet/contract/status.ts";
 import { type StartOptions, startServer } from "../../../src/server/index.ts";
-import { RunRecord } from "../../../src/server/node/files/run-record.ts";
+import { RunRecord } from "../../../src/server/program/run-record.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { fleetHub } from "../fleet/hub.ts";

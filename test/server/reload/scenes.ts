@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { Options } from "../../../src/config/index.ts";
 import type { StartOptions } from "../../../src/server/index.ts";
-import { nodePlatform } from "../../../src/server/node/platform.ts";
+import { nodePlatform } from "../../../src/platform/platform.ts";
 import { checkStart } from "../../../src/server/program/start-options.ts";
 import { FrondServer } from "../../../src/server/server.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import fs, { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readFailure, writeRequest } from "../../../src/server/node/roster-folder.ts";
+import { readFailure, writeRequest } from "../../../src/server/roster/roster-folder.ts";
 import { until } from "../peers.ts";
 import { Hub } from "../spool/fleet.ts";
 import { failDeletions, LEAFNODES, logIn, startHub, states, visit } from "./devices.ts";

@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { mergeReports } from "../../../src/cli/frond/commands/fleet/select.ts";
-import { openRosterFolder } from "../../../src/server/node/roster-folder.ts";
+import { openRosterFolder } from "../../../src/server/roster/roster-folder.ts";
 import { KnownMembers } from "../../../src/server/roster/known-members.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { until } from "../peers.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { Server } from "../../../src/server/index.ts";
-import { openRosterFolder, writeRequest } from "../../../src/server/node/roster-folder.ts";
+import { openRosterFolder, writeRequest } from "../../../src/server/roster/roster-folder.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start, until } from "../peers.ts";
 import { LEAFNODES, logIn, startHub, states, visit } from "./devices.ts";

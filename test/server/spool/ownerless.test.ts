@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { StorageError } from "../../../src/storage/index.ts";
 import { NodeDisk } from "../../../src/storage/node/index.ts";
-import { querySystem } from "../../../src/server/node/system-query.ts";
+import { querySystem } from "../../../src/platform/system-query.ts";
 import { until } from "../peers.ts";
 import { Hub, TEMPLATE } from "./fleet.ts";
 

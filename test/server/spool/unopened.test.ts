@@ -7,12 +7,12 @@ import { beforeEach, test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { type LinkzReport, linkHealth } from "../../../src/monitoring/index.ts";
 import type { Server } from "../../../src/server/index.ts";
-import { FolderRetries } from "../../../src/server/node/files/folder-retries.ts";
-import { predictSpoolStart } from "../../../src/server/node/spool/prediction.ts";
+import { FolderRetries } from "../../../src/server/spool/folder-retries.ts";
+import { predictSpoolStart } from "../../../src/server/spool/prediction.ts";
 import {
   knownDirectories,
   rememberDirectory,
-} from "../../../src/server/node/spool/known-directories.ts";
+} from "../../../src/server/spool/known-directories.ts";
 import { openNodeDisk } from "../../../src/storage/node/index.ts";
 import { FaultProxy } from "../../../src/testing/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";

@@ -13,8 +13,8 @@ import { parseJson } from "../../../core/index.ts";
 import type { Globals } from "../globals.ts";
 import { CliError } from "../errors.ts";
 import { toJson } from "../text/output.ts";
-import { removeDurably, makeFoldersDurably } from "../../../server/node/files/durable-folders.ts";
-import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
+import { removeDurably, makeFoldersDurably } from "../../../platform/files/durable-folders.ts";
+import { writeAtomicallySync } from "../../../platform/files/atomic-write.ts";
 
 /** The keys of a context file, in the order they are written. */
 export interface ContextSettings {

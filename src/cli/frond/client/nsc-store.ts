@@ -6,11 +6,11 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
-import { NodeCrypto } from "../../../server/node/crypto.ts";
+import { NodeCrypto } from "../../../platform/crypto/crypto.ts";
 import { credsText } from "../../../auth/keys/creds-text.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
-import { writeAtomicallySync, replaceFiles } from "../../../server/node/files/atomic-write.ts";
-import { removeDurably, makeFoldersDurably } from "../../../server/node/files/durable-folders.ts";
+import { writeAtomicallySync, replaceFiles } from "../../../platform/files/atomic-write.ts";
+import { removeDurably, makeFoldersDurably } from "../../../platform/files/durable-folders.ts";
 import { CliError } from "../errors.ts";
 
 export const crypto = new NodeCrypto();

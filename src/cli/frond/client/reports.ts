@@ -2,7 +2,7 @@
 import { gunzipSync } from "node:zlib";
 import { createInbox, headers, type Msg } from "@nats-io/transport-node";
 import { printable } from "../../../core/index.ts";
-import { loadServerConfig } from "../../../server/node/files/image-paths.ts";
+import { loadServerConfig } from "../../../platform/files/image-paths.ts";
 import { CliError } from "../errors.ts";
 import type { Link, Target } from "./connect.ts";
 import { DEFAULT_URL } from "./context-store.ts";

@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { TlsOptions } from "@nats-io/transport-node";
-import { nodeTlsOptions } from "../../../server/node/client-transport.ts";
+import { nodeTlsOptions } from "../../../platform/clients/client-transport.ts";
 import { tlsAlert } from "../../../transports/tls-alert.ts";
 
 /** The reason this server refuses a TLS client with these files; undefined if it does not. */

@@ -121,7 +121,7 @@ export class SharedSync {
 
 /**
  * Whether the reply subject is `_INBOX….~<token>.<seq>`. Retries, batches and messages whose publisher
- * awaits the answer have the longer forms in `leaf/spool/inbox.ts`.
+ * awaits the answer have the longer forms in `runtime/spool/inbox.ts`.
  */
 function hasPlainSpoolReply({ bytes, replyStart, replyEnd }: Inbound): boolean {
   let at = replyStart;

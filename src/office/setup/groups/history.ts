@@ -2,9 +2,9 @@
 import { readdirSync } from "node:fs";
 import { configHash, serialOf, withSerial } from "../../../fleet/contract/change.ts";
 import type { StreamDevice } from "../../../fleet/contract/rows.ts";
-import { type Managed, managedOf } from "../../../server/node/fleet/config-rules.ts";
-import { makeFoldersDurably } from "../../../server/node/files/durable-folders.ts";
-import { nodeHost } from "../../../server/node/host.ts";
+import { type Managed, managedOf } from "../../../server/fleet/config-rules.ts";
+import { makeFoldersDurably } from "../../../platform/files/durable-folders.ts";
+import { nodeHost } from "../../../platform/host.ts";
 import { DEVICE_CONF, readArchive, SERVER_CONF } from "../archive.ts";
 import type { FleetFolder } from "../folder.ts";
 import { loadPacked } from "../packed-config.ts";

@@ -2,7 +2,7 @@
 import { defaultOptions } from "../../../config/index.ts";
 import { messageOf, printable } from "../../../core/index.ts";
 import type { Login } from "../../../server/fleet/trial-login.ts";
-import { platformReadingWith } from "../../../server/node/platform.ts";
+import { platformReadingWith } from "../../../platform/platform.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
 import type { MachineConfig } from "./machine-config.ts";
 import type { InstallPlan } from "./plan.ts";

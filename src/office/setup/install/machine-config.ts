@@ -10,10 +10,10 @@ import {
 import { loadNatsServerConfig } from "../../../config/load.ts";
 import { neededFiles } from "../../../config/named-files.ts";
 import { printable } from "../../../core/index.ts";
-import { GuardedFolder } from "../../../server/node/files/guarded-folder.ts";
-import { nodeHost, textOfFile } from "../../../server/node/host.ts";
-import { type FileReader, tlsReadWith } from "../../../server/node/platform.ts";
-import { querySystem } from "../../../server/node/system-query.ts";
+import { GuardedFolder } from "../../../platform/files/guarded-folder.ts";
+import { nodeHost, textOfFile } from "../../../platform/host.ts";
+import { type FileReader, tlsReadWith } from "../../../platform/platform.ts";
+import { querySystem } from "../../../platform/system-query.ts";
 import { SERVER_CONF } from "../archive.ts";
 import type { Layout } from "./layout.ts";
 

@@ -6,7 +6,7 @@
  */
 import { basename, dirname, posix, resolve } from "node:path";
 import { rewritePaths } from "../../../config/named-files.ts";
-import { querySystem } from "../../../server/node/system-query.ts";
+import { querySystem } from "../../../platform/system-query.ts";
 import { DEVICE_CONF, isManaged, MANAGED, MANIFEST, SERVER_CONF } from "../archive.ts";
 import type { Layout } from "./layout.ts";
 import { MachineConfig } from "./machine-config.ts";

@@ -5,14 +5,14 @@
 import { join } from "node:path";
 import type { Revocations, RevocationsByAccount } from "../../../auth/index.ts";
 import { messageOf, printable } from "../../../core/index.ts";
-import type { GuardedFolder } from "../../../server/node/files/guarded-folder.ts";
+import type { GuardedFolder } from "../../../platform/files/guarded-folder.ts";
 import {
   parseRevocations,
   REVOCATION_FILE,
   REVOCATION_REMEDY,
   revocationsText,
-} from "../../../server/node/files/revocation-file.ts";
-import { hasCode } from "../../../server/node/os-error.ts";
+} from "../../../server/accounts/revocation-file.ts";
+import { hasCode } from "../../../platform/os-error.ts";
 import type { Layout } from "./layout.ts";
 import type { InstallPlan } from "./plan.ts";
 import { ACCOUNTS, accountsIn, covers, revokeCommand } from "./revocations.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
 import { credsText } from "../../../../auth/keys/creds-text.ts";
-import { replaceFiles } from "../../../../server/node/files/atomic-write.ts";
+import { replaceFiles } from "../../../../platform/files/atomic-write.ts";
 import type { Entry } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
 import { NAMES_FLAG, readNames } from "../../text/names.ts";

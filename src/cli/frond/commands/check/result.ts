@@ -3,7 +3,7 @@
  * The worst finding determines the status.
  */
 import { outLine, renderTable, toJson } from "../../text/output.ts";
-import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
+import { writeAtomicallySync } from "../../../../platform/files/atomic-write.ts";
 
 const EXIT_CODES = { OK: 0, WARNING: 1, CRITICAL: 2 } as const;
 type CheckStatus = keyof typeof EXIT_CODES;

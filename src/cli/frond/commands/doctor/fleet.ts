@@ -24,8 +24,8 @@ import {
   STATUS_STREAM,
   statusSubject,
 } from "../../../../fleet/contract/names.ts";
-import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
-import { nodePlatform } from "../../../../server/node/platform.ts";
+import { loadServerConfig } from "../../../../platform/files/image-paths.ts";
+import { nodePlatform } from "../../../../platform/platform.ts";
 import { Examination, type Finding } from "./finding.ts";
 import { isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
 

@@ -3,7 +3,7 @@ import { dirname, resolve } from "node:path";
 import { hasConfigKeys } from "../../../../config/fleet-options.ts";
 import type { LeafRemoteOptions, LoadedOptions, ServerUrl } from "../../../../config/index.ts";
 import { messageOf, printable } from "../../../../core/index.ts";
-import { GuardedFolder } from "../../../../server/node/files/guarded-folder.ts";
+import { GuardedFolder } from "../../../../platform/files/guarded-folder.ts";
 import type { Inspection, Login } from "../../../../server/fleet/trial-login.ts";
 import { joinHostPort } from "../../../../transports/address-format.ts";
 import { sourcesOf } from "./file-access.ts";
@@ -34,7 +34,7 @@ export async function tryLogin(
   const { TrialLogin } = await import("../../../../server/fleet/trial-login.ts");
   const folder = managedFolder(loaded);
   if (folder === null) return new TrialLogin(loaded).run(remoteOptions, inspection, only);
-  const { platformReadingWith } = await import("../../../../server/node/platform.ts");
+  const { platformReadingWith } = await import("../../../../platform/platform.ts");
   try {
     // A login can also take its password from an include.
     for (const { file } of sourcesOf(loaded.origin.file ?? "").slice(1)) folder.read(file);

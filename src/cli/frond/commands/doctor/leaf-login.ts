@@ -4,9 +4,9 @@ import { ConfigAuthenticator, publicKeyOfSeed, signNonce } from "../../../../aut
 import type { LeafRemoteOptions, Options, ServerUrl } from "../../../../config/index.ts";
 import type { AuthRequest, Credentials } from "../../../../core/index.ts";
 import { authOptions } from "../../../../server/login/auth-options.ts";
-import { NodeCrypto } from "../../../../server/node/crypto.ts";
-import { credentialsInUrl } from "../../../../leaf/remotes/credentials.ts";
-import { hidesToken } from "../../../../leaf/remotes/token-login.ts";
+import { NodeCrypto } from "../../../../platform/crypto/crypto.ts";
+import { credentialsInUrl } from "../../../../runtime/remotes/credentials.ts";
+import { hidesToken } from "../../../../runtime/remotes/token-login.ts";
 import type { Examination } from "./finding.ts";
 import { LOCAL, urlPath } from "./remotes.ts";
 

@@ -2,7 +2,7 @@
 import { clusteringFault } from "../../../../config/checks/jetstream.ts";
 import { ConfigError, validateOptions } from "../../../../config/index.ts";
 import { loadNatsServerConfig } from "../../../../config/load.ts";
-import { nodeHost } from "../../../../server/node/host.ts";
+import { nodeHost } from "../../../../platform/host.ts";
 import type { Examination, Finding } from "./finding.ts";
 
 /** The explanation of an error that nats-server would not have. */

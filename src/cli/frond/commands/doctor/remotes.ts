@@ -4,7 +4,7 @@
 import { type LeafRemoteOptions, asksForTls, type ServerUrl } from "../../../../config/index.ts";
 import { textsCollide } from "../../../../core/index.ts";
 import { checkCredentials } from "./credential-files.ts";
-import { dialsWithTls } from "../../../../leaf/remotes/remote-tls.ts";
+import { dialsWithTls } from "../../../../runtime/remotes/remote-tls.ts";
 import type { Examination } from "./finding.ts";
 
 const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];

@@ -1,8 +1,8 @@
 /** Finds how the server of a configuration file runs on this machine: its unit, user and name. */
 import { existsSync, realpathSync, type Stats } from "node:fs";
 import { join } from "node:path";
-import { querySystem } from "../../../../server/node/system-query.ts";
-import { output, systemUser, type SystemUser } from "../../../../server/node/files/system-user.ts";
+import { querySystem } from "../../../../platform/system-query.ts";
+import { output, systemUser, type SystemUser } from "../../../../platform/system-user.ts";
 
 export { systemUser, type SystemUser };
 

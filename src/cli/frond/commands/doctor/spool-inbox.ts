@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { decoratedJwt, unverifiedClaims } from "../../../../auth/index.ts";
 import { allUsers, type LeafRemoteOptions, type Options } from "../../../../config/index.ts";
 import { SubjectFilter, type SubjectRules, withName } from "../../../../core/index.ts";
-import { Inbox, inboxRuleFor } from "../../../../leaf/spool/inbox.ts";
+import { Inbox, inboxRuleFor } from "../../../../runtime/spool/inbox.ts";
 import type { Examination } from "./finding.ts";
 
 interface Rights {

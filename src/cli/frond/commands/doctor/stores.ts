@@ -3,10 +3,10 @@ import { lstatSync, readdirSync, realpathSync, type Stats, statSync } from "node
 import { dirname, join, relative, resolve } from "node:path";
 import type { PlaceStep } from "../../../../config/index.ts";
 import { hasConfigKeys } from "../../../../config/fleet-options.ts";
-import { predictSpoolStart } from "../../../../server/node/spool/prediction.ts";
-import { jetStreamFolder, predictJetStreamStart } from "../../../../server/node/store-folder.ts";
-import { querySystem } from "../../../../server/node/system-query.ts";
-import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
+import { predictSpoolStart } from "../../../../server/spool/prediction.ts";
+import { jetStreamFolder, predictJetStreamStart } from "../../../../server/jetstream/store-folder.ts";
+import { querySystem } from "../../../../platform/system-query.ts";
+import { wantedSpools } from "../../../../runtime/spool/wanted.ts";
 import { brokenLink, chownAdvice, unitAdvice } from "../../../../storage/node/folder-fault.ts";
 import { isSystemFolder, nearestExisting } from "../../../../storage/node/folders.ts";
 import { checkFileAccess } from "./file-access.ts";

@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { mistakeWarnings, validateOptions } from "../../../../config/index.ts";
-import { NodeCrypto } from "../../../../server/node/crypto.ts";
+import { NodeCrypto } from "../../../../platform/crypto/crypto.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { readServiceFolder, type ServiceFolder } from "../../../../service/setup/folder.ts";
 import { hubAddresses } from "../../../../service/setup/hub-addresses.ts";

@@ -51,7 +51,7 @@ function addInit(service: Command): void {
     // These are this command's own flags, unlike the global `--tlscert` and `--tlskey`.
     const flags = init.opts<InitFlags>();
     const { initService } = await import("../../../../service/setup/init.ts");
-    const { NodeCrypto } = await import("../../../../server/node/crypto.ts");
+    const { NodeCrypto } = await import("../../../../platform/crypto/crypto.ts");
     const made = await initService(dir, initOptions(flags), new NodeCrypto());
     outLine(`Made the service "${flags.name}" in ${made.dir}`);
     outLine();

@@ -3,8 +3,8 @@ import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../../core/index.ts";
-import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
-import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
+import { loadServerConfig } from "../../../../platform/files/image-paths.ts";
+import { wantedSpools } from "../../../../runtime/spool/wanted.ts";
 import {
   type FolderEntry,
   PURGE_FILE,
@@ -17,7 +17,7 @@ import { nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
 import { readUnlocked } from "../../client/stored-data.ts";
 import { CliError } from "../../errors.ts";
 import { warn } from "../../text/output.ts";
-import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
+import { writeAtomicallySync } from "../../../../platform/files/atomic-write.ts";
 
 const PURGE_TIMEOUT = 30_000;
 const PURGE_POLL_INTERVAL = 50;

@@ -1,7 +1,7 @@
 /** Says how a revocation reaches the servers, which differs for a generated fleet. */
 import { dirname } from "node:path";
 import { readRecord } from "../../../../../office/setup/folder.ts";
-import { querySystem } from "../../../../../server/node/system-query.ts";
+import { querySystem } from "../../../../../platform/system-query.ts";
 import { ContextStore } from "../../../client/context-store.ts";
 import type { Entry } from "../../../client/nsc-store.ts";
 import { shellWord } from "../../../text/shell-words.ts";

@@ -10,8 +10,8 @@ import {
   escapeText,
   refusal,
   type Reply,
-} from "../../../../../server/node/dashboard/dashboard.ts";
-import { isKnownHost, SECURITY_HEADERS } from "../../../../../server/node/dashboard/http.ts";
+} from "../../../../../server/dashboard/dashboard.ts";
+import { isKnownHost, SECURITY_HEADERS } from "../../../../../server/dashboard/http.ts";
 import { hostPort } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";

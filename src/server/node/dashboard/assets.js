@@ -1,2 +1,0 @@
-/** Lets tests run from their source. In `dist`, the build generates the module of this name. */
-export * from "../../../../dist/src/server/node/dashboard/assets.js";

@@ -1,0 +1,37 @@
+/** Checks a program's options, and starts its server. */
+import { mistakeWarnings, refuseIdleProtections } from "../../config/index.ts";
+import { StartError } from "../../runtime/start-error.ts";
+import { nodeHost } from "../../platform/host.ts";
+import type { StandInDisks } from "../server-deps.ts";
+import { FrondServer } from "../server.ts";
+import { checkStart, type StartOptions } from "./start-options.ts";
+import { WarningLog } from "./warning-log.ts";
+
+export async function startInner(
+  options: StartOptions,
+  standInDisks?: StandInDisks,
+): Promise<{ inner: FrondServer; log: WarningLog }> {
+  const { loaded, log: sink, takesClients, authenticate } = checkStart(options, nodeHost());
+  refuseIdleProtections(loaded.origin.places, authenticate !== null);
+  const log = new WarningLog(loaded.options, sink, (text) => process.emitWarning(text));
+  log.mistakes(mistakeWarnings(loaded.origin.places, { hasHook: authenticate !== null }));
+  const inner = new FrondServer(loaded.options, {
+    logger: log,
+    origin: loaded.origin,
+    takesClients,
+    authenticate,
+    defaultStore: "memory",
+    standInDisks,
+  });
+  await inner.start();
+  if (log.failure !== null) {
+    await inner.stop();
+    throw new StartError(
+      "BAD_OPTIONS",
+      `log: the function threw ${log.failure.message}`,
+      log.failure,
+    );
+  }
+  log.isRunning = true;
+  return { inner, log };
+}
