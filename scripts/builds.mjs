@@ -8,7 +8,7 @@ import { commitSide } from "../bench/lib/servers.mjs";
 export const order = new Intl.Collator("en", { numeric: true });
 export const checkout = fileURLToPath(new URL("..", import.meta.url));
 /** @type {Record<string, { commit: string }>} */
-const releases = JSON.parse(readFileSync(join(checkout, "test/release/releases.json"), "utf8"));
+const releases = JSON.parse(readFileSync(join(checkout, "test/upgrade/release/releases.json"), "utf8"));
 
 /** @param {string} name @returns {Build} */
 function buildOf(name) {

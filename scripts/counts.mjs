@@ -1,6 +1,6 @@
 /**
- * Compares the syncs, written bytes, link bytes and round trips of the workloads in `test/counts` between
- * two builds, and then runs the simulations of `test/counts/links` and `test/counts/mirrors` on both. By
+ * Compares the syncs, written bytes, link bytes and round trips of the workloads in `test/upgrade/counts` between
+ * two builds, and then runs the simulations of `test/upgrade/counts/links` and `test/upgrade/counts/mirrors` on both. By
  * default the builds are the previous release and this checkout.
  *
  *     node scripts/counts.mjs [--before BUILD] [--after BUILD] [--rounds N] [WORD…]
@@ -16,8 +16,8 @@ import { checkout, twoBuilds } from "./builds.mjs";
 
 /** @typedef {import("./builds.mjs").Build} Build */
 /** @type {{ compare: (a: Build, b: Build, rounds: number, words: string[]) => Promise<boolean> }} */
-const { compare } = await import(new URL("../dist/test/counts/compare.js", import.meta.url).href);
-/** The program of each simulation, in `dist/test/counts`. */
+const { compare } = await import(new URL("../dist/test/upgrade/counts/compare.js", import.meta.url).href);
+/** The program of each simulation, in `dist/test/upgrade/counts`. */
 const SIMULATIONS = {
   "generated-links": "links/main.js",
   "generated-mirrors": "mirrors/main.js",
@@ -34,7 +34,7 @@ const { values, positionals } = parseArgs({
  */
 function simulate(name, program, before, after) {
   console.log(`${name}, ${before.version} to ${after.version}`);
-  const args = [join(checkout, "dist/test/counts", program), before.root, after.root];
+  const args = [join(checkout, "dist/test/upgrade/counts", program), before.root, after.root];
   return spawnSync(process.execPath, args, { stdio: "inherit" }).status === 0;
 }
 

@@ -23,7 +23,7 @@ function showFailure(batch, failure) {
 
 async function work() {
   const { first, batches, keepGoing } = workerData;
-  const { runBatch } = await import("../dist/test/fuzz/fuzzer.js");
+  const { runBatch } = await import("../dist/test/simulated/fuzz/fuzzer.js");
   for (let batch = first; batch < first + batches; batch++) {
     parentPort?.postMessage({ batch });
     const failure = runBatch(batch);

@@ -1,5 +1,5 @@
 /**
- * Builds the Dockerfile with the daemon of `docker.mjs`, for `test/release/image-executables.test.ts`. It needs root and
+ * Builds the Dockerfile with the daemon of `docker.mjs`, for `test/packaging/image-executables.test.ts`. It needs root and
  * debootstrap, but no image registry: the base is a stand-in for `node:N-slim`, made once from Debian 12 and npm's Node.
  *
  *     node scripts/image.mjs
@@ -85,7 +85,7 @@ async function buildInside(sockets) {
   spawnSync("docker", [HOST, "rmi", "--no-prune", "frond"]);
   await shell(`${build} --tag=frond .`, []);
   const { commit } = Object.values(
-    JSON.parse(readFileSync(`${checkout}test/release/releases.json`, "utf8")),
+    JSON.parse(readFileSync(`${checkout}test/upgrade/release/releases.json`, "utf8")),
   ).at(-1);
   if (!has(`frond:${commit}`))
     await shell(`git archive "$1" | ${build} --tag=frond:$1 -`, [commit]);

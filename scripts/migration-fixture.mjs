@@ -1,5 +1,5 @@
 /**
- * Records test/jetstream/migration/nats-server.json.gz: a store directory and a backup written by
+ * Records test/unit/jetstream/migration/nats-server.json.gz: a store directory and a backup written by
  * nats-server, and what its API said about them. Usage: `node scripts/migration-fixture.mjs NATS-SERVER`.
  */
 import { spawn } from "node:child_process";
@@ -87,6 +87,6 @@ const fixture = {
   backup: Buffer.concat(chunks).toString("base64"),
   streams,
 };
-const target = new URL("../test/jetstream/migration/nats-server.json.gz", import.meta.url);
+const target = new URL("../test/unit/jetstream/migration/nats-server.json.gz", import.meta.url);
 writeFileSync(target, gzipSync(JSON.stringify(fixture)));
 rmSync(dir, { recursive: true });

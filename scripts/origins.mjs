@@ -1,5 +1,5 @@
 /**
- * Plays the generated mirrors and sources of `test/origins` with real origins, on two builds. It fails
+ * Plays the generated mirrors and sources of `test/upgrade/origins` with real origins, on two builds. It fails
  * where the later build is worse. By default the builds are the previous release and this checkout.
  *
  *     node scripts/origins.mjs [--before BUILD] [--after BUILD] [--limits] [SEED…]
@@ -13,7 +13,7 @@ import { twoBuilds } from "./builds.mjs";
 import { olderServer, referenceServer } from "./reference.mjs";
 
 /** @type {{ compare: (setup: object) => Promise<boolean> }} */
-const { compare } = await import(new URL("../dist/test/origins/compare.js", import.meta.url).href);
+const { compare } = await import(new URL("../dist/test/upgrade/origins/compare.js", import.meta.url).href);
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { before: { type: "string" }, after: { type: "string" }, limits: { type: "boolean" } },

@@ -11,7 +11,7 @@ import { DEBIAN_ARCHITECTURES } from "./package/deb.mjs";
 
 /** @type {Record<string, { commit: string }>} */
 const releases = JSON.parse(
-  readFileSync(new URL("../test/release/releases.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../test/upgrade/release/releases.json", import.meta.url), "utf8"),
 );
 const version = process.argv[2] ?? "";
 const commit = releases[version]?.commit;

@@ -1,5 +1,5 @@
 /**
- * Runs `test/release/alternation.ts` with an earlier commit, which is built from the git history once.
+ * Runs `test/upgrade/release/alternation.ts` with an earlier commit, which is built from the git history once.
  *
  *     node scripts/rollback.mjs [COMMIT]     the default is the previous release
  */
@@ -9,7 +9,7 @@ import { commitSide } from "../bench/lib/servers.mjs";
 
 /** @type {Record<string, { commit: string }>} */
 const releases = JSON.parse(
-  readFileSync(new URL("../test/release/releases.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../test/upgrade/release/releases.json", import.meta.url), "utf8"),
 );
 const commit = process.argv[2] ?? Object.values(releases).at(-1)?.commit ?? "";
 const { root, version } = commitSide(commit, process.execPath, []);
@@ -19,6 +19,6 @@ const { StreamCatalog } = await import(
 );
 /** @type {{ alternate: (catalog: unknown) => number }} */
 const { alternate } = await import(
-  new URL("../dist/test/release/alternation.js", import.meta.url).href
+  new URL("../dist/test/upgrade/release/alternation.js", import.meta.url).href
 );
 console.log(`${alternate(StreamCatalog)} rollbacks to ${version} kept all messages`);

@@ -46,12 +46,12 @@ const LIBRARY_TESTS = [
   "server/listen/attach-neighbours",
   "server/login/bcrypt",
   "server/program/authenticate",
-  "leaf/program/interest-ready",
-  "leaf/program/program",
-  "leaf/remotes/remotes",
+  "runtime/program/interest-ready",
+  "runtime/program/program",
+  "runtime/remotes/remotes",
   "server/runtimes",
   "server/test-servers",
-].map((name) => `./dist/test/${name}.test.js`);
+].map((name) => `./dist/test/unit/${name}.test.js`);
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** Each block of commands, by its heading. */

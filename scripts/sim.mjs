@@ -10,9 +10,9 @@
  *   --replay JSON   one history as a failure printed it, with the servers' logs
  */
 import { parseArgs } from "node:util";
-import { runFlow } from "../dist/src/testing/checks/flow-control.js";
-import { runSuperCluster } from "../dist/src/testing/swarm/super-cluster.js";
-import { playSwarm, runSwarm } from "../dist/src/testing/swarm/swarm.js";
+import { runFlow } from "../dist/test/simulated/sim/swarm/flow-control.js";
+import { runSuperCluster } from "../dist/test/simulated/sim/swarm/super-cluster.js";
+import { playSwarm, runSwarm } from "../dist/test/simulated/sim/swarm/swarm.js";
 
 const { values } = parseArgs({
   options: {
@@ -24,7 +24,7 @@ const { values } = parseArgs({
     replay: { type: "string" },
   },
 });
-/** @type {import("../dist/src/testing/swarm/system.js").Shape[]} */
+/** @type {import("../dist/test/simulated/sim/swarm/system.js").Shape[]} */
 const SHAPES = ["tree", "star", "chain", "twoHubs"];
 
 if (values.replay !== undefined) {

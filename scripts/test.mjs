@@ -23,7 +23,7 @@ import { buildFor, chooseFiles, isSlowFile, sourceOf } from "./test-selection.mj
 
 const MODES = /** @type {const} */ (["rest", "quick", "slow", "all"]);
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
-const SHARING = /^(auth|config|core|jetstream|leaf|monitoring|server|sim|spool|storage|wire)\//;
+const SHARING = /^(unit\/(auth|config|core|jetstream|monitoring|runtime|server|spool|storage|wire)|simulated\/sim)\//;
 /** These depend on real time, so they run after all others. */
 const ALONE = /^interop\/slow-line/;
 

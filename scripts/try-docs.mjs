@@ -9,7 +9,7 @@
  * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
  * - An `sh fails` block must exit with 1.
  * - An `sh background` block keeps running until the page ends.
- * - An `sh` block for a machine at example.com is left to `test/release/systemd-fleet-executables.test.ts`.
+ * - An `sh` block for a machine at example.com is left to `test/packaging/systemd-fleet-executables.test.ts`.
  * - A `text` block lists lines that the block before it must print.
  */
 import { spawn } from "node:child_process";

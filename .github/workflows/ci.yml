@@ -73,7 +73,7 @@ jobs:
         with:
           persist-credentials: false
       - run: npm ci
-      - run: npm test -- --all ^core/ ^jetstream/ ^lines/ ^sim/ ^spool/ ^storage/ ^server/access/ ^server/permissions/
+      - run: npm test -- --all ^unit/core/ ^unit/jetstream/ ^simulated/lines/ ^simulated/sim/ ^unit/spool/ ^unit/storage/ ^unit/server/access/ ^unit/server/permissions/
 
   audit:
     if: github.event_name == 'schedule'

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { FaultProxy } from "../../dist/src/testing/index.js";
-import { makeCertificates } from "../../dist/test/transports/certificates.js";
+import { makeCertificates } from "../../dist/test/unit/transports/certificates.js";
 import { Client, publishPacket } from "../load/mqtt/client.mjs";
 import { withMosquitto } from "./mosquitto.mjs";
 import { freePort, startServer } from "./servers.mjs";

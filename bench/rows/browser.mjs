@@ -2,7 +2,6 @@
 
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { pathToFileURL } from "node:url";
 import { browserBundle } from "../lib/browser-bundle.mjs";
 
 /** Runs in the page: publishes 128 bytes at a time to a subscriber of the same leaf node. */
@@ -68,7 +67,7 @@ export const browserRows = [
         await once(site.listen(0, "127.0.0.1"), "listening");
         const { port } = /** @type {import("node:net").AddressInfo} */ (site.address());
         const { startChromium } = await import(
-          pathToFileURL(`${side.root}/dist/test/chromium/chromium.js`).href
+          new URL("../../dist/test/interop/chromium/chromium.js", import.meta.url).href
         );
         const browser = await startChromium({ after: cleanups.push.bind(cleanups) });
         const page = await browser.newPage();

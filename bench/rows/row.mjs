@@ -4,7 +4,7 @@
  *
  * To add one: put an object like these into a list in this folder (and a new list into `index.mjs`).
  */
-import { makeCertificates } from "../../dist/test/transports/certificates.js";
+import { makeCertificates } from "../../dist/test/unit/transports/certificates.js";
 import { freePort } from "../lib/servers.mjs";
 
 /**

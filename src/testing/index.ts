@@ -28,4 +28,3 @@ export {
   type SimSubscription,
 } from "./simulator/sim-client.ts";
 export { type Server, startServer, type StartOptions } from "../server/index.ts";
-export { runSwarm, type SwarmInput, type SwarmReport } from "./swarm/swarm.ts";

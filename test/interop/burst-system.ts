@@ -8,7 +8,7 @@ import type { TestContext } from "node:test";
 import { connect as connectOfficial } from "@nats-io/transport-node";
 import { WebSocket } from "ws";
 import type { Random } from "../../src/testing/index.ts";
-import type { TestCertificates } from "../transports/certificates.ts";
+import type { TestCertificates } from "../unit/transports/certificates.ts";
 import { frondServer, natsServer, type Program, ServerUnderTest } from "./servers.ts";
 
 const HOST = "127.0.0.1";

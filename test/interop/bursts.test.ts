@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../src/testing/index.ts";
-import { makeCertificates } from "../transports/certificates.ts";
+import { makeCertificates } from "../unit/transports/certificates.ts";
 import { openReader, Publisher, type Reader, startSystem } from "./burst-system.ts";
 import { frondServer, until } from "./servers.ts";
 import { seedsOf } from "../support/seeds.ts";

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { start } from "../server/peers.ts";
+import { start } from "../unit/server/peers.ts";
 import { reservePorts } from "../support/ports.ts";
 import {
   frondCli,

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { start } from "../server/peers.ts";
+import { start } from "../unit/server/peers.ts";
 import { killAtRandom } from "./fleet-chaos.ts";
 import { frond, haproxy } from "./fleet-cluster.ts";
 import {

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { grafanaDashboard } from "../server/monitored-site.ts";
+import { grafanaDashboard } from "../unit/server/monitored-site.ts";
 import { reservePorts } from "../support/ports.ts";
 import { eventually, FrontedFleet, type Machine } from "./fronts/site.ts";
 import { installed, natsServer, Running, skipWithout } from "./servers.ts";

@@ -2,8 +2,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect, type ConnectionOptions } from "@nats-io/transport-node";
-import { Client, external, numbers } from "../server/jetstream/client.ts";
-import { start } from "../server/peers.ts";
+import { Client, external, numbers } from "../unit/server/jetstream/client.ts";
+import { start } from "../unit/server/peers.ts";
 import { natsServer, oldNatsServer, ServerUnderTest, skipWithout } from "./servers.ts";
 import { reservePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";

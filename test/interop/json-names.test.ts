@@ -4,9 +4,9 @@
  */
 import { equal, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { Key } from "../auth/fixtures.ts";
-import { Operator, seconds } from "../server/operators.ts";
-import { dialPlain } from "../server/peers.ts";
+import { Key } from "../unit/auth/fixtures.ts";
+import { Operator, seconds } from "../unit/server/operators.ts";
+import { dialPlain } from "../unit/server/peers.ts";
 import { frondServer, natsServer, type Program, ServerUnderTest, skipWithout } from "./servers.ts";
 
 interface Case {

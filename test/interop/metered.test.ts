@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { startServer } from "../../src/server/index.ts";
 import { FaultProxy } from "../../src/testing/index.ts";
-import { makeCertificates } from "../transports/certificates.ts";
+import { makeCertificates } from "../unit/transports/certificates.ts";
 import { natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
 
 const skip = skipWithout(natsServer);

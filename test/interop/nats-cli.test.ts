@@ -112,7 +112,7 @@ const LIVE_VIEWS: readonly (readonly [string, RegExp])[] = [
   ["server watch api requests", /stream_names_request +│ APP +│/],
   ["server graph deep", /Messages In\+Out/],
 ];
-const SERVICE_CREDENTIALS = repoUrl("test/release/0.1.0/service/sys.creds");
+const SERVICE_CREDENTIALS = repoUrl("test/upgrade/release/0.1.0/service/sys.creds");
 const SIDE_BY_SIDE = 4;
 /** The `script` of util-linux gives a command a terminal. */
 const hasScript = spawnSync("script", ["-qec", "true", "/dev/null"]).status === 0;

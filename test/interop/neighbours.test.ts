@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { FLEET_CONFINE } from "../../src/config/frond-settings.ts";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { FleetManager } from "../../src/office/manager/index.ts";
-import { dialPlain } from "../server/peers.ts";
+import { dialPlain } from "../unit/server/peers.ts";
 import { Office } from "./fleet-office/office.ts";
 import {
   frondServer,

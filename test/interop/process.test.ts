@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import type { ConnectionOptions, NatsConnection, Status } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { makeCertificates } from "../transports/certificates.ts";
+import { makeCertificates } from "../unit/transports/certificates.ts";
 import { frondServer, Running, ServerUnderTest, until } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";

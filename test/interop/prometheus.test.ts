@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { EXAMPLES, grafanaDashboard, startServers } from "../server/monitored-site.ts";
+import { EXAMPLES, grafanaDashboard, startServers } from "../unit/server/monitored-site.ts";
 import { installed, Running, runCli, skipWithout } from "./servers.ts";
 import { reservePorts } from "../support/ports.ts";
 

@@ -1,7 +1,7 @@
 /** A hub's roster with nats-server as a device, and as the cluster member that a device moves to. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { LEAFNODES, startHub, untilStates, visit } from "../server/roster/devices.ts";
+import { LEAFNODES, startHub, untilStates, visit } from "../unit/server/roster/devices.ts";
 import {
   natsServer,
   oldNatsServer,

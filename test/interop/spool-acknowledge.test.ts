@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
-import { drained, Site } from "../server/spool/site.ts";
+import { drained, Site } from "../unit/server/spool/site.ts";
 import {
   natsCli,
   natsPython,

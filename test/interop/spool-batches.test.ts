@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { jetstream } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { drained, Inbox, numbers, Site, spoolOf } from "../server/spool/site.ts";
+import { drained, Inbox, numbers, Site, spoolOf } from "../unit/server/spool/site.ts";
 import { KILLS, haproxy, startFleet } from "./fleet-cluster.ts";
 import { natsServer, natsServer210, ServerUnderTest, skipWithout, until } from "./servers.ts";
 

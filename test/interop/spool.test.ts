@@ -8,9 +8,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { FaultProxy, Random } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../leaf/spool/against-hub.ts";
-import { NATS_SERVER_CASES, STREAM_CASES } from "../leaf/spool/against-streams.ts";
-import { drained, Inbox, numbers, Site, spoolOf } from "../server/spool/site.ts";
+import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../unit/runtime/spool/against-hub.ts";
+import { NATS_SERVER_CASES, STREAM_CASES } from "../unit/runtime/spool/against-streams.ts";
+import { drained, Inbox, numbers, Site, spoolOf } from "../unit/server/spool/site.ts";
 import { Device } from "./mqtt/clients.ts";
 import {
   frondServer,

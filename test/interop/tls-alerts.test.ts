@@ -2,7 +2,7 @@
 import { match } from "node:assert/strict";
 import { test } from "node:test";
 import { reservePorts } from "../support/ports.ts";
-import { issue, saved } from "../transports/x509.ts";
+import { issue, saved } from "../unit/transports/x509.ts";
 import {
   frondCli,
   frondServer,

@@ -117,7 +117,7 @@ def consumers_get_all_new_messages(env, rng):
 
 def large_stream_keeps_what_was_synced(env, rng):
     """The program checks its index against the messages at each start."""
-    program = Path(__file__).resolve().parents[2] / "dist/test/jetstream/store/power-program.js"
+    program = Path(__file__).resolve().parents[2] / "dist/test/unit/jetstream/store/power-program.js"
     card, kept, gone, checkpoints = Card(env), set(), set(), 0
     for cut in range(CUTS + 1):
         log = Path(env.dir, f"events{cut}")

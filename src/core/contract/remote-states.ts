@@ -1,6 +1,6 @@
 /**
  * The state changes of a leaf remote, which `docs/internals/lifecycle.md` draws. A remote derives its state
- * from its attempts, so `test/lines/states.test.ts` compares this table with what a real one does.
+ * from its attempts, so `test/simulated/lines/states.test.ts` compares this table with what a real one does.
  */
 const ENDS = { disable: "disabled", remove: "stopped" } as const;
 

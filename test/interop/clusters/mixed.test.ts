@@ -4,7 +4,7 @@
  */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { makeCertificates } from "../../transports/certificates.ts";
+import { makeCertificates } from "../../unit/transports/certificates.ts";
 import { frondServer, natsServer, oldNatsServer, type Program, skipWithout } from "../servers.ts";
 import { Cluster, type ClusterInput, type MemberInput } from "./cluster.ts";
 import { observe, type Observation } from "./observe.ts";

@@ -3,7 +3,7 @@ import { doesNotMatch, equal, match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { EXAMPLES } from "../../server/monitored-site.ts";
+import { EXAMPLES } from "../../unit/server/monitored-site.ts";
 import { installed, runCli } from "../servers.ts";
 
 export const promtool = installed("promtool");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { start } from "../../server/peers.ts";
+import { start } from "../../unit/server/peers.ts";
 import { frondCli, frondServer, Running, skipWithout, until } from "../servers.ts";
 import { checkAlerts, promtool } from "./alert-rules.ts";
 import { Office, startHub } from "./office.ts";

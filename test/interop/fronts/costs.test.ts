@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InterestTable } from "../../../src/core/model/interest/interest.ts";
-import { start } from "../../server/peers.ts";
+import { start } from "../../unit/server/peers.ts";
 import { natsServer, skipWithout, until } from "../servers.ts";
 import { RawLink } from "./link.ts";
 import { eventually, FRONTS, FrontedFleet, type Machine } from "./site.ts";

@@ -9,12 +9,12 @@ import { test, type TestContext } from "node:test";
 import { encodeChecked } from "../../../src/core/bytes/base32.ts";
 import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { Key } from "../../auth/fixtures.ts";
-import { MlDsaKey } from "../../auth/ml-dsa-keys.ts";
-import { UNLIMITED, userToken } from "../../auth/tokens.ts";
+import { Key } from "../../unit/auth/fixtures.ts";
+import { MlDsaKey } from "../../unit/auth/ml-dsa-keys.ts";
+import { UNLIMITED, userToken } from "../../unit/auth/tokens.ts";
 import { frondServer, type Program, ServerUnderTest } from "../servers.ts";
 import { referencePath } from "../../support/reference.ts";
-import { dialPlain, logged, start } from "../../server/peers.ts";
+import { dialPlain, logged, start } from "../../unit/server/peers.ts";
 
 const hasMlDsa = new NodeCrypto().mlDsa !== undefined;
 const withMlDsa = { skip: !hasMlDsa && "this Node has no ML-DSA" };

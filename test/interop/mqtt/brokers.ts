@@ -8,7 +8,7 @@ import { userInfo } from "node:os";
 import { delimiter, join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { makeCertificates } from "../../transports/certificates.ts";
+import { makeCertificates } from "../../unit/transports/certificates.ts";
 import {
   frondServer,
   natsServer,

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import type { TestContext } from "node:test";
-import { Client, PUBACK, PUBCOMP, PUBREC, PUBREL } from "../../server/mqtt/client.ts";
+import { Client, PUBACK, PUBCOMP, PUBREC, PUBREL } from "../../unit/server/mqtt/client.ts";
 import { Device, persistent, type QoS } from "../mqtt/clients.ts";
 
 /** `/` and `.` are escaped in subjects. 2.9 refuses a dot. */

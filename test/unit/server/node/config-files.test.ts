@@ -1,0 +1,25 @@
+/** Configuration files on disk, in the encodings that Windows tools write. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { loadConfig } from "../../../../src/config/index.ts";
+import { nodeHost } from "../../../../src/platform/host.ts";
+
+const ENCODINGS = {
+  "UTF-8": (text: string) => Buffer.from(text),
+  "UTF-16LE": (text: string) => Buffer.from(text, "utf16le"),
+  "UTF-16BE": (text: string) => Buffer.from(text, "utf16le").swap16(),
+};
+
+for (const [name, encode] of Object.entries(ENCODINGS)) {
+  test(`a file and its include load as ${name} with a byte order mark`, (t) => {
+    const folder = mkdtempSync(join(tmpdir(), "frond-encoding-"));
+    t.after(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, "a.conf"), encode("\uFEFFport: 4333\r\ninclude b.conf\r\n"));
+    writeFileSync(join(folder, "b.conf"), encode("\uFEFF# Name\r\nserver_name: küche\r\n"));
+    const { port, serverName } = loadConfig(nodeHost(), join(folder, "a.conf")).options;
+    assert.deepEqual({ port, serverName }, { port: 4333, serverName: "küche" });
+  });
+}
