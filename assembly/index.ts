@@ -1,5 +1,5 @@
 /**
- * S2 blocks and CRC-32C in AssemblyScript. `scripts/wasm.mjs` compiles this folder, and
+ * S2 blocks and CRC-32C in AssemblyScript. `scripts/compile/wasm.mjs` compiles this folder, and
  * `src/core/bytes/s2/wasm-codec.ts` calls it. Arguments are addresses in the module's memory.
  *
  * All links of a thread share that memory. Functions may read and write up to `SLACK_BYTES` past

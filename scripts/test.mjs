@@ -19,11 +19,12 @@ import { once } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
-import { buildFor, chooseFiles, isSlowFile, sourceOf } from "./test-selection.mjs";
+import { buildFor, chooseFiles, isSlowFile, sourceOf } from "./checks/test-selection.mjs";
 
 const MODES = /** @type {const} */ (["rest", "quick", "slow", "all"]);
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
-const SHARING = /^(unit\/(auth|config|core|jetstream|monitoring|runtime|server|spool|storage|wire)|simulated\/sim)\//;
+const SHARING =
+  /^(unit\/(auth|config|core|jetstream|monitoring|runtime|server|spool|storage|wire)|simulated\/sim)\//;
 /** These depend on real time, so they run after all others. */
 const ALONE = /^interop\/slow-line/;
 
@@ -49,7 +50,7 @@ if (words.length === 0) console.log(`Compiling, and then running ${files.length}
 const build = [fileURLToPath(new URL("build.mjs", import.meta.url)), ...buildFor(files)];
 if (spawnSync(process.execPath, build, { stdio: "inherit" }).status !== 0) process.exit(1);
 
-const summary = new URL("test-summary.mjs", import.meta.url).href;
+const summary = new URL("checks/test-summary.mjs", import.meta.url).href;
 if (!flags.some((flag) => flag.startsWith("--test-reporter")))
   flags.push(`--test-reporter=${words.length === 0 ? summary : "spec"}`);
 const cores = availableParallelism();

@@ -17,7 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { fileURLToPath } from "node:url";
-import { referenceServer } from "../../scripts/reference.mjs";
+import { referenceServer } from "../../scripts/checks/reference.mjs";
 import { reservePorts } from "../../dist/test/support/ports.js";
 
 /**

@@ -29,7 +29,7 @@ export interface Program {
 function program(
   name: string,
   path: string | null,
-  advice = "run node scripts/reference.mjs",
+  advice = "run node scripts/checks/reference.mjs",
 ): Program {
   if (path !== null) return { name, command: [path], missing: "" };
   if (required) throw new Error(`${name} is missing: ${advice}`);
@@ -40,7 +40,7 @@ function program(
 export const installed = (name: string): Program =>
   program(name, spawnSync(name, ["--version"]).status === 0 ? name : null, "install it");
 
-/** A binary that `scripts/reference.mjs` installs. */
+/** A binary that `scripts/checks/reference.mjs` installs. */
 export const reference = (name: ReferenceName): Program => program(name, referencePath(name));
 
 export const frondServer: Program = {

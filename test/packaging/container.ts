@@ -1,4 +1,4 @@
-/** Runs the images of `scripts/image.mjs` with the daemon of `scripts/docker.mjs`, whose network the tests share. */
+/** Runs the images of `scripts/package/image.mjs` with the daemon of `scripts/package/docker.mjs`, whose network the tests share. */
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";

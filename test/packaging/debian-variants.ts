@@ -19,7 +19,7 @@ export const BROKEN_LISTENER =
 /** A release's real package. The lock lets tests that run side by side share one build. */
 export async function released(owner: Owner, version: string): Promise<string> {
   const out = await owner.run(
-    `flock build/released.lock node scripts/released-package.mjs ${version}`,
+    `flock build/released.lock node scripts/package/released-package.mjs ${version}`,
   );
   return out.split("\n")[0] ?? "";
 }

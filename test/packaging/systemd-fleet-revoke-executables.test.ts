@@ -52,7 +52,7 @@ const changeHubTo = (file: string): Promise<string> =>
 
 describe("a fleet of 1.1.0 under systemd", { skip: cannotBoot(), timeout: 2_400_000 }, () => {
   before(async () => {
-    const script = join(ROOT, "scripts/released-package.mjs");
+    const script = join(ROOT, "scripts/package/released-package.mjs");
     const { stdout } = await promisify(execFile)(process.execPath, [script, "1.1.0"]);
     await bootMachines(stdout.trim());
     copyFileSync(PACKAGE, join(hub.root, "new.deb"));

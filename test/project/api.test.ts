@@ -1,4 +1,4 @@
-/** What users of the package may rely on does not change unseen: `node scripts/api.mjs --check` compares the declarations. */
+/** What users of the package may rely on does not change unseen: `node scripts/generate/api.mjs --check` compares the declarations. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { filesBelow, textOf } from "./tree.ts";

@@ -5,7 +5,7 @@ import { runInNewContext } from "node:vm";
 import { build } from "rolldown";
 import { repoUrl } from "../support/root.ts";
 
-const { whenUsed } = await import(repoUrl("scripts/when-used.mjs").href);
+const { whenUsed } = await import(repoUrl("scripts/compile/when-used.mjs").href);
 
 const SOURCE = `
   import { gzipSync } from "node:zlib";

@@ -1,4 +1,4 @@
-/** The paths of the reference binaries that `scripts/reference.mjs` installs. A missing binary is null. */
+/** The paths of the reference binaries that `scripts/checks/reference.mjs` installs. A missing binary is null. */
 import { repoUrl } from "./root.ts";
 type Find = (options: { install: boolean }) => string | null;
 
@@ -13,7 +13,7 @@ interface ReferenceScript {
   readonly debianServer: () => string | null;
 }
 
-const url = repoUrl("scripts/reference.mjs");
+const url = repoUrl("scripts/checks/reference.mjs");
 const script = (await import(url.href)) as ReferenceScript;
 
 const FINDERS = {

@@ -1,4 +1,4 @@
-/** Runs the commands that only send and receive messages. `scripts/bundle.mjs` gives them a small file of their own. */
+/** Runs the commands that only send and receive messages. `scripts/compile/bundle.mjs` gives them a small file of their own. */
 import { addPub } from "./commands/pub.ts";
 import { addReply } from "./commands/reply.ts";
 import { addRequest } from "./commands/request.ts";

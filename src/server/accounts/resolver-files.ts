@@ -7,7 +7,11 @@ import { querySystem } from "../../platform/system-query.ts";
 import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
 import { BackgroundWrites, type PendingWrite } from "../../platform/files/background-writes.ts";
 import { readDeletionDates, writeDeletionDates } from "./deletion-dates.ts";
-import { removeDurably, syncDirectorySync, tryMakeFolders } from "../../platform/files/durable-folders.ts";
+import {
+  removeDurably,
+  syncDirectorySync,
+  tryMakeFolders,
+} from "../../platform/files/durable-folders.ts";
 import { readOptionalFile } from "../../platform/files/optional-file.ts";
 
 const SUFFIX = ".jwt";

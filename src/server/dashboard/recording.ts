@@ -3,10 +3,7 @@ import { gather, sorted, type Task, atOnce } from "../../core/index.ts";
 import { accountName } from "../../monitoring/dashboard/account-names.ts";
 import { devices } from "../../monitoring/dashboard/devices.ts";
 import type { FleetServer } from "../../monitoring/dashboard/fleet.ts";
-import {
-  type BackgroundSamples,
-  HISTORY,
-} from "../../monitoring/dashboard/background-samples.ts";
+import { type BackgroundSamples, HISTORY } from "../../monitoring/dashboard/background-samples.ts";
 import { LinkHistory } from "../../monitoring/dashboard/link-history.ts";
 import { compareNames, isProblem, matching, pageOf } from "../../monitoring/dashboard/paging.ts";
 import * as tables from "../../monitoring/dashboard/tables.ts";

@@ -14,11 +14,7 @@ import { NodeDisk, nodeEncryption, nodeHost, openNodeDisk } from "../../storage/
 import { performanceNow } from "../../transports/timers.ts";
 import type { Capacity } from "./settings.ts";
 import type { DefaultStore } from "./slot.ts";
-import {
-  defaultBrokerFolder,
-  defaultStreamFolder,
-  type StorePlace,
-} from "./default-store.ts";
+import { defaultBrokerFolder, defaultStreamFolder, type StorePlace } from "./default-store.ts";
 import { memoryGuard } from "./memory-guard.ts";
 import { memoryLimit } from "../../platform/meters/memory-limit.ts";
 import { querySystem } from "../../platform/system-query.ts";

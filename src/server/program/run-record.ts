@@ -19,18 +19,16 @@ import { dirname, join, resolve } from "node:path";
 import { type Options, queueDirectory, spoolDirectory } from "../../config/index.ts";
 import { streamSync } from "../../config/frond-settings.ts";
 import { DEFAULT_SYNC_INTERVAL } from "../../config/jetstream-options.ts";
-import {
-  formatDuration,
-  json,
-  type LogLevel,
-  messageOf,
-  type Millis,
-} from "../../core/index.ts";
+import { formatDuration, json, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
 import { date } from "../../runtime/clock.ts";
 import { keepOwner } from "../../storage/node/ownership.ts";
 import { querySystem } from "../../platform/system-query.ts";
 import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
-import { removeDurably, syncDescriptor, syncDirectorySync } from "../../platform/files/durable-folders.ts";
+import {
+  removeDurably,
+  syncDescriptor,
+  syncDirectorySync,
+} from "../../platform/files/durable-folders.ts";
 
 /** Scripts may rely on a spool directory holding only spools and names with "lock". */
 const [RUNNING, STOPPED] = ["running.lock", "stopped.lock"];

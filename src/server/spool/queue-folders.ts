@@ -4,11 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import {
-  type FleetOptions,
-  type LeafRemoteOptions,
-  queueDirectory,
-} from "../../config/index.ts";
+import { type FleetOptions, type LeafRemoteOptions, queueDirectory } from "../../config/index.ts";
 import { json, messageOf } from "../../core/index.ts";
 import { CommandQueue } from "../../fleet/device/queue.ts";
 import { type Disk, folderName, readOnly } from "../../storage/index.ts";

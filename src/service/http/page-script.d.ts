@@ -1,2 +1,2 @@
-/** The page's script. `scripts/service-page.mjs` builds this module from `src/service-page`. */
+/** The page's script. `scripts/compile/service-page.mjs` builds this module from `src/service-page`. */
 export declare const SCRIPT: string;

@@ -517,7 +517,10 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
       await store(
         1,
         JSON.parse(
-          readFileSync(join(ROOT, "test/upgrade/release/0.1.0-b1371cfc/indexeddb-spool.json"), "utf8"),
+          readFileSync(
+            join(ROOT, "test/upgrade/release/0.1.0-b1371cfc/indexeddb-spool.json"),
+            "utf8",
+          ),
         ),
       );
       await page.evaluate(async () => {

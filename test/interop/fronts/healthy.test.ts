@@ -15,9 +15,9 @@ const skip = skipWithout(natsServer, promtool);
 
 /** Builds a release from the git history, unless that build exists. */
 function released(version: string): Program {
-  const { commit } = JSON.parse(readFileSync(repoPath("test/upgrade/release/releases.json"), "utf8"))[
-    version
-  ];
+  const { commit } = JSON.parse(
+    readFileSync(repoPath("test/upgrade/release/releases.json"), "utf8"),
+  )[version];
   const id = execFileSync("git", ["rev-parse", commit], { cwd: repoPath("."), encoding: "utf8" });
   const script = `import { commitSide } from "${pathToFileURL(repoPath("bench/lib/servers.mjs")).href}";
     commitSide("${commit}", process.execPath, []);`;

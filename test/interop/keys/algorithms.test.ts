@@ -1,6 +1,6 @@
 /**
  * ML-DSA logins, `allowed_algorithms` and `max_connect_line`. The same cases run against
- * nats-server 2.15.4 where `scripts/reference.mjs --newest` has built it.
+ * nats-server 2.15.4 where `scripts/checks/reference.mjs --newest` has built it.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

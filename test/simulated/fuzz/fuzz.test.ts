@@ -1,4 +1,4 @@
-/** A short run of the fuzzer. `node scripts/fuzz.mjs` runs it for longer, and replays what failed. */
+/** A short run of the fuzzer. `node scripts/checks/fuzz.mjs` runs it for longer, and replays what failed. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { BATCH, runBatch } from "./fuzzer.ts";
@@ -13,7 +13,7 @@ slowTest(
   () => {
     for (const seed of seedsOf(BATCHES)) {
       const failure = runBatch(seed);
-      assert.equal(failure, null, `node scripts/fuzz.mjs --batch ${seed}`);
+      assert.equal(failure, null, `node scripts/checks/fuzz.mjs --batch ${seed}`);
     }
   },
 );

@@ -6,7 +6,11 @@ import { ok } from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { LoadedOptions } from "../../../src/config/index.ts";
-import type { FleetManager, RequestOptions, RequestRow } from "../../../src/office/manager/index.ts";
+import type {
+  FleetManager,
+  RequestOptions,
+  RequestRow,
+} from "../../../src/office/manager/index.ts";
 import type { ServerPlatform } from "../../../src/platform/platform.ts";
 import type { ProgramClient } from "../../../src/runtime/program/client.ts";
 import type { FrondServer } from "../../../src/server/server.ts";

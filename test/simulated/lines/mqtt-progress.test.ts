@@ -25,7 +25,8 @@ import { MqttSite, type Worker } from "./mqtt-site.ts";
 import { MINUTE, SECOND } from "./site.ts";
 import { run, seedMathRandom } from "./virtual-time.ts";
 
-const { bytes, field, packet, PUBACK, sized, u16, u32 } = await import("../../unit/server/mqtt/client.ts");
+const { bytes, field, packet, PUBACK, sized, u16, u32 } =
+  await import("../../unit/server/mqtt/client.ts");
 
 const NO_REPEATS = 'server_metadata { "frond.mqtt_repeat": "false" }';
 const GROUP = "$share/workers/job";

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { AuthRequest, PeerCertificate, Permissions, TlsState } from "../../../src/core/index.ts";
+import type {
+  AuthRequest,
+  PeerCertificate,
+  Permissions,
+  TlsState,
+} from "../../../src/core/index.ts";
 import {
   ConfigAuthenticator,
   OPEN_SERVER,

@@ -2,7 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AuthRequest, AuthVerdict, Credentials } from "../../../src/core/index.ts";
-import { ConfigAuthenticator, OPEN_SERVER, type ConfigAuthOptions } from "../../../src/auth/index.ts";
+import {
+  ConfigAuthenticator,
+  OPEN_SERVER,
+  type ConfigAuthOptions,
+} from "../../../src/auth/index.ts";
 import { Server, config, reply } from "./callout-server.ts";
 import { Key, NONCE, TestCrypto, leafLogin, login, verdictOf } from "./fixtures.ts";
 import { TestOperator, proof, userToken } from "./tokens.ts";

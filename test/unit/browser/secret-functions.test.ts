@@ -5,7 +5,11 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { test, type TestContext } from "node:test";
 import { WebSocket } from "ws";
-import { type LeafRemoteInput, type RemoteSnapshot, startLeaf } from "../../../src/browser/index.ts";
+import {
+  type LeafRemoteInput,
+  type RemoteSnapshot,
+  startLeaf,
+} from "../../../src/browser/index.ts";
 import { type StartOptions, startServer } from "../../../src/server/index.ts";
 import type { LeafPlatform } from "../../../src/runtime/platform.ts";
 import { fetchSecrets } from "../../../src/runtime/remotes/credentials.ts";

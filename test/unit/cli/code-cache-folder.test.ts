@@ -9,7 +9,7 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { repoPath, repoUrl } from "../../support/root.ts";
 
 const { ENABLE_CODE_CACHE }: { ENABLE_CODE_CACHE: string } = await import(
-  repoUrl("scripts/launchers.mjs").href
+  repoUrl("scripts/compile/launchers.mjs").href
 );
 const [ROOT_USER, USER, OTHER] = [0, 61_234, 61_235];
 const AS_ROOT = {

@@ -9,7 +9,11 @@ import {
   replacedBy,
   stepFor,
 } from "../../../src/office/setup/push/plan.ts";
-import { forecast, mappingHarm, type ReadingFacts } from "../../../src/office/setup/push/readings.ts";
+import {
+  forecast,
+  mappingHarm,
+  type ReadingFacts,
+} from "../../../src/office/setup/push/readings.ts";
 import { ensureConfigKey } from "../../../src/office/setup/signing.ts";
 import { managedOf } from "../../../src/server/fleet/config-rules.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";

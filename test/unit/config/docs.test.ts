@@ -8,7 +8,7 @@ import { repoPath } from "../../support/root.ts";
 
 slowTest("docs/config.md is current", () => {
   // Tests run from `dist`, three folders below the root.
-  const script = repoPath("scripts/docs.mjs");
+  const script = repoPath("scripts/generate/docs.mjs");
   assert.ok(existsSync(script));
   execFileSync(process.execPath, [script, "--check"], { stdio: "pipe" });
 });

@@ -1,7 +1,12 @@
 /** A host for tests: files and environment held in memory, hashes from Node. */
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { type ConfigHost, ConfigError, formatProblem, loadConfig } from "../../../src/config/index.ts";
+import {
+  type ConfigHost,
+  ConfigError,
+  formatProblem,
+  loadConfig,
+} from "../../../src/config/index.ts";
 import type { LoadedOptions } from "../../../src/config/index.ts";
 
 export function memoryHost(

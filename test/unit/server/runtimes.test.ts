@@ -1,4 +1,4 @@
-/** TLS, WebSocket, a spool and JetStream. `scripts/runners.mjs` also runs this file in Bun and Deno. */
+/** TLS, WebSocket, a spool and JetStream. `scripts/checks/runners.mjs` also runs this file in Bun and Deno. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

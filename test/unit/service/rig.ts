@@ -21,7 +21,7 @@ function findNsc(): Program {
     }
   }
   if (process.env["FROND_REQUIRE_REFERENCE"] === "1") {
-    throw new Error("nsc is missing: run node scripts/reference.mjs");
+    throw new Error("nsc is missing: run node scripts/checks/reference.mjs");
   }
   return { name: "nsc", command: [], missing: "nsc is not installed here" };
 }

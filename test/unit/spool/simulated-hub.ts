@@ -4,7 +4,14 @@
  * only transport and interest, and the spool makes all decisions.
  */
 import { collide, isTextSubset, type Latin1, utf8Bytes } from "../../../src/core/index.ts";
-import type { BatchPlace, Hub, Peer, Reply, SpoolRecord, Verdict } from "../../../src/spool/index.ts";
+import type {
+  BatchPlace,
+  Hub,
+  Peer,
+  Reply,
+  SpoolRecord,
+  Verdict,
+} from "../../../src/spool/index.ts";
 import { type Harness, PlainLink, type Sent, sentOf } from "./harness.ts";
 
 export interface Arrival extends Sent {

@@ -1,4 +1,4 @@
-/** The reference server, where `scripts/reference.mjs` finds it (`NATS_SERVER` names another place). */
+/** The reference server, where `scripts/checks/reference.mjs` finds it (`NATS_SERVER` names another place). */
 import { type ChildProcess, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,11 +19,11 @@ interface ReferenceScript {
 
 /** The command, or why there is none. Throws instead where `FROND_REQUIRE_REFERENCE=1`. */
 export async function findReference(): Promise<{ command: string } | { missing: string }> {
-  const script = repoUrl("scripts/reference.mjs").href;
+  const script = repoUrl("scripts/checks/reference.mjs").href;
   const { referenceServer } = (await import(script)) as ReferenceScript;
   const command = referenceServer({ install: false });
   if (command !== null) return { command };
-  const missing = "nats-server is not installed here: run node scripts/reference.mjs";
+  const missing = "nats-server is not installed here: run node scripts/checks/reference.mjs";
   if (process.env["FROND_REQUIRE_REFERENCE"] === "1") throw new Error(missing);
   return { missing };
 }

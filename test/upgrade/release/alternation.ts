@@ -1,6 +1,6 @@
 /**
  * Rollbacks and upgrades of a large stream. An earlier release and this one take turns on one simulated
- * disk, so this one finds index files that the other has left outdated. `scripts/rollback.mjs` runs it.
+ * disk, so this one finds index files that the other has left outdated. `scripts/checks/rollback.mjs` runs it.
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { finish, type Latin1 } from "../../../src/core/index.ts";

@@ -1,4 +1,4 @@
-/** Writes the record of a release for `scripts/record-release.mjs`. It changes nothing until it has collected all of it. */
+/** Writes the record of a release for `scripts/generate/record-release.mjs`. It changes nothing until it has collected all of it. */
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { directory } from "../../../src/testing/servers/directory.ts";

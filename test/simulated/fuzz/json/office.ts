@@ -7,10 +7,17 @@ import { mock } from "node:test";
 import { fleetMetrics } from "../../../../src/cli/frond/commands/fleet/streams/metrics.ts";
 import { Readings } from "../../../../src/cli/frond/commands/fleet/streams/readings.ts";
 import { print } from "../../../../src/cli/frond/commands/fleet/streams/requests.ts";
-import { remedyLines, renderDevices } from "../../../../src/cli/frond/commands/fleet/streams/table.ts";
+import {
+  remedyLines,
+  renderDevices,
+} from "../../../../src/cli/frond/commands/fleet/streams/table.ts";
 import { VIEWS } from "../../../../src/cli/frond/commands/fleet/streams/views.ts";
 import { writeJson } from "../../../../src/core/bytes/json.ts";
-import { deliverSubject, resultSubject, statusSubject } from "../../../../src/fleet/contract/names.ts";
+import {
+  deliverSubject,
+  resultSubject,
+  statusSubject,
+} from "../../../../src/fleet/contract/names.ts";
 import * as contract from "../../../../src/fleet/contract/request.ts";
 import type { RequestRow } from "../../../../src/fleet/contract/rows.ts";
 import { STATUS } from "../../../../src/fleet/contract/status.ts";

@@ -8,7 +8,11 @@
  *   and no link on that path broke before the system became idle.
  * - In an idle, fully connected system, exactly the receivers that `DeliveryModel` predicts get it.
  */
-import type { Received, SimClient, SimSubscription } from "../../../../src/testing/simulator/sim-client.ts";
+import type {
+  Received,
+  SimClient,
+  SimSubscription,
+} from "../../../../src/testing/simulator/sim-client.ts";
 import type { Simulation } from "../../../../src/testing/simulator/simulation.ts";
 import { clientNode, type Hop, DeliveryModel, matches, mayFlow, Topology } from "./topology.ts";
 

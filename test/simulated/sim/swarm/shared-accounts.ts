@@ -7,7 +7,11 @@
 import type { AccountSpec } from "../../../../src/core/index.ts";
 import type { TestUser } from "../../../../src/testing/fixtures.ts";
 import type { Random } from "../../../../src/testing/simulator/random.ts";
-import type { Received, SimClient, SimSubscription } from "../../../../src/testing/simulator/sim-client.ts";
+import type {
+  Received,
+  SimClient,
+  SimSubscription,
+} from "../../../../src/testing/simulator/sim-client.ts";
 import type { RemoteInput, SimRemote } from "../../../../src/testing/simulator/sim-remote.ts";
 import type { SimServer } from "../../../../src/testing/simulator/sim-server.ts";
 import type { Simulation } from "../../../../src/testing/simulator/simulation.ts";

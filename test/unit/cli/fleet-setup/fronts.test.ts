@@ -20,7 +20,12 @@ import { isFront, readArchive } from "../../../../src/office/setup/archive.ts";
 import { DeviceConfig } from "../../../../src/office/setup/device-config.ts";
 import { FleetFolder } from "../../../../src/office/setup/folder.ts";
 import { optionsOf } from "../../../../src/office/setup/install/install.ts";
-import { type CreateFlags, deviceUrls, hubName, planOf } from "../../../../src/office/setup/plan.ts";
+import {
+  type CreateFlags,
+  deviceUrls,
+  hubName,
+  planOf,
+} from "../../../../src/office/setup/plan.ts";
 import { ROOT } from "../../../support/root.ts";
 import { filesIn, install, PORTS, TestOffice } from "./office.ts";
 

@@ -10,7 +10,11 @@ import {
 import type { LatencySpec } from "../../../../src/core/model/account/exports.ts";
 import { SubjectFilter } from "../../../../src/core/model/link/permissions.ts";
 import { Sublist } from "../../../../src/core/subject/sublist.ts";
-import { acceptedUser, TableAuthenticator, type TestUser } from "../../../../src/testing/fixtures.ts";
+import {
+  acceptedUser,
+  TableAuthenticator,
+  type TestUser,
+} from "../../../../src/testing/fixtures.ts";
 import { held } from "../heap.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { type Latin1 } from "../../../../src/core/bytes/ascii.ts";

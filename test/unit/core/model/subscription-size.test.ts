@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import { defineAccounts, emptySpec } from "../../../../src/core/index.ts";
 import { held } from "../heap.ts";
 import { PLACE, Rig } from "../rig.ts";
-import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../../src/core/bytes/ascii.ts";
+import {
+  goQuote,
+  type Latin1,
+  latin1ToUtf8,
+  utf8ToLatin1,
+} from "../../../../src/core/bytes/ascii.ts";
 import { slowTest } from "../../../support/slow.ts";
 import { client, LIMIT, LONG, MB } from "./memory-fixtures.ts";
 

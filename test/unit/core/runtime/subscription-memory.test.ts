@@ -1,7 +1,12 @@
 /** Who subscribes without end is refused before the heap is full, and others are not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type AccountSpec, defineAccounts, emptySpec, type Link } from "../../../../src/core/index.ts";
+import {
+  type AccountSpec,
+  defineAccounts,
+  emptySpec,
+  type Link,
+} from "../../../../src/core/index.ts";
 import { Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 

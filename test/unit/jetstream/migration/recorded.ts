@@ -1,4 +1,4 @@
-/** What nats-server 2.15.3 wrote and answered. `scripts/migration-fixture.mjs` records it. */
+/** What nats-server 2.15.3 wrote and answered. `scripts/generate/migration-fixture.mjs` records it. */
 import { deepEqual } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";

@@ -1,7 +1,11 @@
 /** Sends backups to a harness and receives them from it. */
 import { ok } from "node:assert/strict";
 import { ByteWriter, S2Decoder, S2Encoder } from "../../../../src/core/index.ts";
-import { writeEnd, writeMagic, writeTextEntry } from "../../../../src/jetstream/migration/archive.ts";
+import {
+  writeEnd,
+  writeMagic,
+  writeTextEntry,
+} from "../../../../src/jetstream/migration/archive.ts";
 import { Harness, type Loose } from "../harness.ts";
 import type { Routed } from "../memory-bus.ts";
 import { RECORDED } from "./recorded.ts";

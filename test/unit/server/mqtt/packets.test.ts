@@ -2,7 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withTimestamp } from "../../../../src/mqtt/messages/sparkplug.ts";
-import { parseFilter, subjectOfTopic, topicOfSubject } from "../../../../src/mqtt/messages/topic.ts";
+import {
+  parseFilter,
+  subjectOfTopic,
+  topicOfSubject,
+} from "../../../../src/mqtt/messages/topic.ts";
 import { until } from "../peers.ts";
 import { FIRST_SEED } from "../../../support/seeds.ts";
 import {

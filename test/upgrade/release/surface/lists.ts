@@ -1,6 +1,6 @@
 /**
  * What this build offers to users, one name a line. Each list has a file in `test/upgrade/release/names`, to
- * which `scripts/record-release.mjs` adds, and later builds must keep every line of it.
+ * which `scripts/generate/record-release.mjs` adds, and later builds must keep every line of it.
  */
 import { deploymentNames } from "./deployment.ts";
 import { csvColumns, exitCodes, logLines } from "./processes.ts";

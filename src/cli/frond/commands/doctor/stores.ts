@@ -4,7 +4,10 @@ import { dirname, join, relative, resolve } from "node:path";
 import type { PlaceStep } from "../../../../config/index.ts";
 import { hasConfigKeys } from "../../../../config/fleet-options.ts";
 import { predictSpoolStart } from "../../../../server/spool/prediction.ts";
-import { jetStreamFolder, predictJetStreamStart } from "../../../../server/jetstream/store-folder.ts";
+import {
+  jetStreamFolder,
+  predictJetStreamStart,
+} from "../../../../server/jetstream/store-folder.ts";
 import { querySystem } from "../../../../platform/system-query.ts";
 import { wantedSpools } from "../../../../runtime/spool/wanted.ts";
 import { brokenLink, chownAdvice, unitAdvice } from "../../../../storage/node/folder-fault.ts";

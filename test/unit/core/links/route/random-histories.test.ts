@@ -9,7 +9,10 @@
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import type { Link } from "../../../../../src/core/index.ts";
-import { interestKnownOf, announcedToMembers } from "../../../../../src/testing/checks/invariants.ts";
+import {
+  interestKnownOf,
+  announcedToMembers,
+} from "../../../../../src/testing/checks/invariants.ts";
 import { Random } from "../../../../../src/testing/simulator/random.ts";
 import { type Member, Mesh } from "./mesh.ts";
 import { slowTest } from "../../../../support/slow.ts";

@@ -1,0 +1,52 @@
+/**
+ * A bundler plugin that delays `require` of seldom-used modules in CommonJS output until their first
+ * use. This saves a starting server about 5 ms of CPU time and 1 to 2 MB of memory (medians of 41
+ * alternating starts of `frond-server`, each on Node 20 and 26).
+ */
+
+/** Parts of Node that only some options need, and the client that only some verbs of `frond` need. */
+const SELDOM_USED = [
+  "node:child_process",
+  "node:dns/promises",
+  "node:http",
+  "node:https",
+  "node:tls",
+  "node:v8",
+  "node:worker_threads",
+  "node:zlib",
+  "@nats-io/transport-node",
+];
+
+/** The bundler's own lines, and those of the client and of Commander, whose names are unmistakable. */
+const REQUIRE = /^(?:let|\tconst(?= node_| childProcess)) (\w+) = require\("(.+?)"\);$/gm;
+
+/**
+ * The plugin matches the bundler's output as text. It fails the build if it delays one of the
+ * modules in no chunk, because a change of that output would otherwise turn it off unnoticed.
+ * @param {readonly string[]} modules
+ */
+export function whenUsed(modules = SELDOM_USED) {
+  const unmatched = new Set(modules);
+  return {
+    name: "when-used",
+    renderChunk(/** @type {string} */ code) {
+      let lazy = code;
+      for (const [line, name, id = ""] of code.matchAll(REQUIRE)) {
+        // A default or namespace import reassigns the variable, which needs the module at once.
+        if (!modules.includes(id) || code.includes(`\n${name} = `)) continue;
+        unmatched.delete(id);
+        const getter = `get now() { return (${name}_loaded ??= require("${id}")); }`;
+        lazy = lazy
+          .replace(line, `let ${name}_loaded; const ${name} = { ${getter} };`)
+          .replaceAll(new RegExp(`\\b${name}\\.(?=\\w)`, "g"), `${name}.now.`);
+      }
+      return lazy;
+    },
+    generateBundle() {
+      if (unmatched.size === 0) return;
+      throw new Error(
+        `scripts/compile/when-used.mjs found no require() of ${[...unmatched].join(", ")}: adapt its pattern or its list`,
+      );
+    },
+  };
+}
