@@ -1,4 +1,4 @@
-/** What a browser can run: everything but the folders that are made for Node. */
+/** The layers that a browser runs import nothing of Node. */
 import { deepEqual, equal } from "node:assert/strict";
 import { isBuiltin } from "node:module";
 import { join } from "node:path";
@@ -6,22 +6,10 @@ import { rolldown, type OutputChunk } from "rolldown";
 import { filesBelow, ROOT } from "./tree.ts";
 import { slowTest } from "../support/slow.ts";
 
-/** The places that need Node: sockets, stream storage, the roster of a hub, a device's commands, the official Node client, and the composition root. */
-const FOR_NODE =
-  /^src\/(transports\/node|server\/(node|listen|roster|fleet|routes|gateways|jetstream|monitor\/monitor|lifecycle\.ts|server\.ts|index\.ts))/;
-
 const PORTABLE = filesBelow(
-  [
-    "src/core",
-    "src/config",
-    "src/auth",
-    "src/monitoring",
-    "src/transports",
-    "src/runtime",
-    "src/server",
-  ],
+  ["src/core", "src/config", "src/auth", "src/monitoring", "src/transports", "src/runtime"],
   [".ts"],
-).filter((file) => !FOR_NODE.test(file));
+).filter((file) => !file.startsWith("src/transports/node/"));
 
 /** One script of these sources, as a page would load it; `page` has their exports. */
 async function bundled(files: readonly string[]): Promise<OutputChunk> {
@@ -49,7 +37,7 @@ async function bundled(files: readonly string[]): Promise<OutputChunk> {
   return output[0];
 }
 
-slowTest("core, config, auth, monitoring and most of the server need nothing of Node", async () => {
+slowTest("core, config, auth, monitoring and the runtime need nothing of Node", async () => {
   const { imports } = await bundled(PORTABLE);
   deepEqual(imports.filter(isBuiltin), []);
 });

@@ -124,14 +124,14 @@ for (const [heading, files] of Object.entries({ Core: CORE, JetStream: JETSTREAM
 }
 
 test("features use the core only through its index, and publish and set timers only through their port", () => {
-  // A feature has a slot in a folder of `server` or `leaf`, and usually a layer of the same name.
+  // A feature has a slot in a folder of `server` or `runtime`, and usually a layer of the same name.
   const all = filesBelow(["src"], [".ts"]);
   const features = all
     .filter((file) => textOf(file).includes("extends FeatureSlot"))
     .map((file) => basename(dirname(file)));
   ok(features.length > 0);
   const files = all.filter((file) =>
-    new RegExp(`^src/(server/|leaf/)?(${features.join("|")})/`).test(file),
+    new RegExp(`^src/(server/|runtime/)?(${features.join("|")})/`).test(file),
   );
   const isDeep = (target: string): boolean =>
     target.startsWith("src/core/") && target !== "src/core/index.ts";

@@ -4,6 +4,7 @@ import { same } from "../../config/reload/block.ts";
 import {
   type AuthRequest,
   type AuthVerdict,
+  errorOf,
   KIND_CLIENT,
   latin1ToUtf8,
   type Link,
@@ -19,7 +20,6 @@ import { admissionTable, authOptions } from "../login/auth-options.ts";
 import type { FrondServer } from "../server.ts";
 import type { Managed } from "./config-rules.ts";
 import type { RecentSubject, RecentSubjects } from "./recent-subjects.ts";
-import { errorOf } from "../../core/bytes/error-text.ts";
 
 /** What the permissions of a link to the hub allow. */
 export interface LinkRights {

@@ -1,6 +1,7 @@
 /** Remembers which subjects a device's programs publish, and with which login, to judge a change by them. */
 import {
   type AuthRequest,
+  clientAuthRequest,
   crc32c,
   type Engine,
   latin1ToUtf8,
@@ -9,7 +10,6 @@ import {
   type Millis,
   subjectOf,
 } from "../../core/index.ts";
-import { clientAuthRequest } from "../../core/links/client/login.ts";
 import { RECENT_TIME } from "./reading-paths.ts";
 
 const [MAX_SUBJECTS, MAX_SUBJECT_BYTES] = [1024, 512];

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
-import { int, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
+import { json } from "../../core/index.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../storage/node/index.ts";
 import { makeFolders } from "../../storage/node/ownership.ts";
@@ -15,7 +15,11 @@ import { writeAnew, writeAtomicallySync } from "../../platform/files/atomic-writ
 import { querySystem } from "../../platform/system-query.ts";
 
 const REQUESTS = "forget";
-const REQUEST = struct("request", { format: int, name: string, account: string });
+const REQUEST = json.struct("request", {
+  format: json.int,
+  name: json.string,
+  account: json.string,
+});
 /** Applies only where the file system cannot be watched. */
 const POLL_INTERVAL = 1000;
 
@@ -84,7 +88,7 @@ function readRequests(path: string): ForgetRequest[] {
     if (!file.endsWith(".json")) return [];
     const request = join(folder, file);
     const text = querySystem(() => readFileSync(request, "utf8"), "");
-    const read = readStruct(text, REQUEST);
+    const read = json.readStruct(text, REQUEST);
     if (!read.ok || read.value.format !== 1) return [];
     const { name = "", account = "" } = read.value;
     return {

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { bool, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
+import { json } from "../../core/index.ts";
 import { makeFolders } from "../../storage/node/ownership.ts";
 import { writeAnew } from "../../platform/files/atomic-write.ts";
 import { stateDirectory } from "../jetstream/default-store.ts";
@@ -13,11 +13,11 @@ import { querySystem } from "../../platform/system-query.ts";
 
 /** Version 1 is followed by the path, and version 2 by `RECORD` as JSON. */
 const [VERSION_1, VERSION_2] = ["version 1\n", "version 2\n"];
-const RECORD = struct("record", {
-  directory: string,
-  identified_by_file: bool,
-  cwd: string,
-  exact: bool,
+const RECORD = json.struct("record", {
+  directory: json.string,
+  identified_by_file: json.bool,
+  cwd: json.string,
+  exact: json.bool,
 });
 
 /** How the last server that used a directory got it. */
@@ -78,7 +78,9 @@ function readRecord(name: string): string {
 
 function parseRecord(text: string): KnownDirectory | null {
   if (text.startsWith(VERSION_1)) return { directory: text.slice(VERSION_1.length), use: null };
-  const read = text.startsWith(VERSION_2) ? readStruct(text.slice(VERSION_2.length), RECORD) : null;
+  const read = text.startsWith(VERSION_2)
+    ? json.readStruct(text.slice(VERSION_2.length), RECORD)
+    : null;
   if (read?.ok !== true) return null;
   const { directory, identified_by_file: byFile = false, cwd = "", exact = false } = read.value;
   // Frond 0.3 wrote false for a variable in any option. No variable has chosen the default directory.

@@ -9,7 +9,7 @@ import { PLACE, Rig } from "./rig.ts";
 
 /** What may be asked of an engine from outside its guard: it changes nothing, or is called before the start. */
 const QUESTIONS = new Set(["nextDeadline", "account", "log", "subscribeInternal"]);
-const LAYERS = ["service", "server", "auth", "monitoring", "testing"];
+const LAYERS = ["service", "server", "platform", "auth", "monitoring", "testing"];
 
 function sources(folder: string): string[] {
   const entries = readdirSync(folder, { recursive: true, encoding: "utf8" });
