@@ -1,5 +1,5 @@
 /**
- * What the server layer needs from its surroundings. `node/platform.ts` implements all of it. The
+ * What the server layer needs from its surroundings. `platform/platform.ts` implements all of it. The
  * simulator implements `Runtime`. A leaf node that opens no port needs only `LeafPlatform`.
  */
 import type { Crypto } from "../auth/index.ts";

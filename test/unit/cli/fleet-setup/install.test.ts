@@ -1,4 +1,4 @@
-/** The plan of an installation, its checks, and its undoing. `release/systemd-fleet-executables` has the real unit. */
+/** The plan of an installation, its checks, and its undoing. `packaging/systemd-fleet-executables` has the real unit. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
