@@ -51,7 +51,7 @@ export class Acks {
     const { host, bus } = consumer.stream;
     if (this.#hasAcknowledged) consumer.lastAck = host.date();
     this.#hasReceived = this.#hasAcknowledged = false;
-    consumer.inactivity.touch(host.now());
+    consumer.markUsed(host.now());
     consumer.journal.touch();
     if (this.#replies.length === 0) return;
     const replies = this.#replies;
@@ -190,11 +190,11 @@ export class Acks {
   }
 
   #restartWait(time: Millis): void {
-    const { state, redelivery } = this.#consumer;
+    const { state, delivery } = this.#consumer;
     const slot = state.pending.find(this.#subject.sequence);
     if (slot === NO_SLOT) return;
     state.restartWait(slot, time);
-    redelivery.expect(time, state.pending.deliveries(slot));
+    delivery.awaitAck(time, state.pending.deliveries(slot));
   }
 
   #warnIfPastEnd(sequence: number): void {

@@ -1,4 +1,4 @@
-/** One consumer: its configuration, the parts that serve it, and what its stream asks of it. */
+/** One consumer from its start to its deletion: its configuration, and what its stream asks of it. */
 import {
   accountHash,
   collide,
@@ -6,6 +6,7 @@ import {
   isSubset,
   type JsonObject,
   type Latin1,
+  type Millis,
   omitEmpty,
   rfc3339,
   type WallTime,
@@ -32,15 +33,13 @@ import {
   pauseEnd,
 } from "./config.ts";
 import { ConsumerCursor } from "./cursor.ts";
+import { Deadline } from "./deadline.ts";
 import { DEFAULT_INACTIVE_THRESHOLD } from "./defaults.ts";
 import { DeliveryLoop } from "./delivery.ts";
 import { Endpoints } from "./endpoints.ts";
-import { Inactivity } from "./inactivity.ts";
 import { LAST_CONSUMER, LAST_STREAM, sendStatus } from "./outlet/outlet.ts";
 import { PullOutlet } from "./outlet/pull.ts";
 import { PushOutlet } from "./outlet/push.ts";
-import { Pause } from "./pause.ts";
-import { Redelivery } from "./redelivery.ts";
 import { ConsumerState } from "./state/consumer-state.ts";
 import { type ConsumerMeta, encodeMeta, type SavedState } from "./state/format.ts";
 import { Journal } from "./state/journal.ts";
@@ -50,6 +49,9 @@ const EVERYTHING = [">" as Latin1];
 /** The memory of a delivered message that lacks its acknowledgement, and of a listed sequence. */
 export const DELIVERY_BYTES = 80;
 const SEQUENCE_BYTES = 8;
+/** Pull consumers and those with the default `inactive_threshold` get between these two times more. */
+const MIN_GRACE: Millis = 100;
+const MAX_GRACE: Millis = 1000;
 
 export class Consumer implements StreamConsumer {
   readonly stream: Stream;
@@ -67,9 +69,6 @@ export class Consumer implements StreamConsumer {
   readonly cursor: ConsumerCursor;
   readonly journal: Journal;
   readonly acks: Acks;
-  readonly redelivery: Redelivery;
-  readonly inactivity: Inactivity;
-  readonly pause: Pause;
   readonly delivery: DeliveryLoop;
   readonly outlet: PullOutlet | PushOutlet;
   /** Null for a hidden consumer. */
@@ -78,6 +77,13 @@ export class Consumer implements StreamConsumer {
 
   #deliveryBytes = 0;
   #isStopped = false;
+
+  /** The `inactive_threshold` in force, and the same in milliseconds with its grace. */
+  #threshold = 0;
+  #maxIdle: Millis = 0;
+  #lastUse: Millis = 0;
+  /** Made with the first threshold. */
+  #idleDeadline: Deadline | null = null;
 
   /** Starts serving from a saved state, or from the sequence that `findStart` has found. */
   constructor(
@@ -97,9 +103,6 @@ export class Consumer implements StreamConsumer {
     this.cursor = new ConsumerCursor(stream.store, filtersOf(config));
     this.journal = new Journal(stream, this.state, store);
     this.acks = new Acks(this);
-    this.redelivery = new Redelivery(this);
-    this.inactivity = new Inactivity(this);
-    this.pause = new Pause(this);
     this.delivery = new DeliveryLoop(this, ackPrefixes.used);
     this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
     if (typeof start === "number") this.#begin(start);
@@ -159,7 +162,7 @@ export class Consumer implements StreamConsumer {
 
   clockSet(): void {
     if (this.state.pending.size > 0) this.journal.touch();
-    this.pause.clockSet();
+    this.delivery.clockSet();
   }
 
   /** Applies a config that has passed the checks. `saved` runs when it is stored. */
@@ -174,7 +177,7 @@ export class Consumer implements StreamConsumer {
       (isMoved || config.deliver_group !== previous.deliver_group)
     ) {
       outlet.retarget();
-      if (isMoved) this.redelivery.expireAll();
+      if (isMoved) this.delivery.redeliverAll();
     }
     if (filtersOf(config).join(" ") !== filtersOf(previous).join(" ")) {
       // Messages that the old filter skipped stay skipped, also after a restart.
@@ -185,7 +188,7 @@ export class Consumer implements StreamConsumer {
       stream.filterChanged(this);
     }
     this.#configure();
-    if (pauseEnd(config) !== pauseEnd(previous)) this.pause.announce();
+    if (pauseEnd(config) !== pauseEnd(previous)) this.delivery.announcePause();
     this.#store?.saveMeta(encodeMeta(this));
     this.whenConfigIsStored(saved);
   }
@@ -240,6 +243,11 @@ export class Consumer implements StreamConsumer {
     else sendStatus(this.stream.bus.target(reply), "409 Consumer is push based");
   }
 
+  /** Starts the `inactive_threshold` anew. */
+  markUsed(now: Millis): void {
+    this.#lastUse = now;
+  }
+
   delete(): void {
     this.stop(true);
     this.stream.removeConsumer(this);
@@ -252,9 +260,8 @@ export class Consumer implements StreamConsumer {
     this.countMemory();
     effort.steps += ASSET_EFFORT;
     this.acks.finishBatch();
-    for (const part of [this.redelivery, this.inactivity, this.pause, this.delivery]) {
-      part.close();
-    }
+    this.#idleDeadline?.clear();
+    this.delivery.close();
     this.#endpoints.close();
     this.outlet.close(isDeleted);
     if (!isDeleted) this.journal.flush();
@@ -274,7 +281,7 @@ export class Consumer implements StreamConsumer {
     const { config, state, outlet } = this;
     const metadata = isListed ? config.metadata : shownMetadata(config.metadata);
     const redelivered = state.pending.redeliveredCount + state.exhausted.size;
-    const pause = Math.round(this.pause.remaining() * NANOS_PER_MILLI);
+    const pause = Math.round(this.delivery.pauseRemaining() * NANOS_PER_MILLI);
     const [group] = config.priority_groups;
     const isPull = outlet instanceof PullOutlet;
     return {
@@ -342,10 +349,37 @@ export class Consumer implements StreamConsumer {
   }
 
   #configure(): void {
-    for (const part of [this.acks, this.redelivery, this.inactivity, this.pause, this.delivery]) {
-      part.configure();
-    }
+    this.acks.configure();
+    this.#watchInactivity();
+    this.delivery.configure();
     if (this.outlet instanceof PullOutlet) this.outlet.configure();
+  }
+
+  /** A changed threshold is counted from now. */
+  #watchInactivity(): void {
+    const { config, stream } = this;
+    const threshold = Math.max(0, config.inactive_threshold);
+    if (threshold === this.#threshold) return;
+    this.#threshold = threshold;
+    this.#idleDeadline?.clear();
+    if (threshold === 0) return;
+    const hasGrace = !isPush(config) || threshold === DEFAULT_INACTIVE_THRESHOLD;
+    const grace = hasGrace ? MIN_GRACE + stream.host.random() * (MAX_GRACE - MIN_GRACE) : 0;
+    this.#maxIdle = threshold / NANOS_PER_MILLI + grace;
+    this.#lastUse = stream.host.now();
+    this.#idleDeadline ??= new Deadline(stream.host, () => this.#deleteIfInactive());
+    this.#idleDeadline.noLaterThan(this.#lastUse + this.#maxIdle);
+  }
+
+  #deleteIfInactive(): void {
+    const now = this.stream.host.now();
+    if (this.outlet.isInUse()) this.#lastUse = now;
+    const since = isPush(this.config)
+      ? this.#lastUse
+      : Math.max(this.#lastUse, this.delivery.lastAckDeadline());
+    if (since + this.#maxIdle <= now) this.delete();
+    // An acknowledgement may end the ack wait early, so the wait is not slept through.
+    else this.#idleDeadline?.noLaterThan(Math.min(since, now) + this.#maxIdle);
   }
 
   #begin(start: number): void {

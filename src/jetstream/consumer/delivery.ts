@@ -1,17 +1,20 @@
 /**
- * The delivery loop: picks a consumer's next message, builds it and hands it to the outlet.
+ * Decides which message a consumer delivers next, and when: a new one, or one whose ack wait has
+ * ended, unless a pause holds it back. It builds the message and hands it to the outlet.
  *
  * Everything that may allow a delivery calls `wake`. The loop then runs once, after the current
  * batch of input, until a message or a receiver is missing.
  */
 import { ByteWriter, effort, type Latin1, type Millis, type Task } from "../../core/index.ts";
-import { Outbound } from "../base/host.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
+import { Outbound, type Timer } from "../base/host.ts";
+import { ZERO_TIME } from "../base/time.ts";
 import { SLICE_EFFORT } from "../base/worker.ts";
 import { MessageView } from "../store/index.ts";
 import { holdsRetainedMessages } from "../stream/publish/demand-sync.ts";
 import type { Stream } from "../stream/stream.ts";
 import { AckSubjectWriter } from "./ack-subject.ts";
-import { deliversCommands, isInternal } from "./config.ts";
+import { deliversCommands, isInternal, pauseEnd } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
 import { Deadline } from "./deadline.ts";
 import { beginExtraHeader, endExtraHeader, type StopReason } from "./outlet/outlet.ts";
@@ -25,6 +28,8 @@ const STORE_RETRY_DELAY: Millis = 1000;
 const MEMORY_RETRY_DELAY: Millis = 1000;
 const PURGE_POLL_DELAY: Millis = 20;
 const EXPIRY_POLL_DELAY: Millis = 1000;
+/** A scan visits every pending message, so scans are spaced by this much time per message. */
+const SCAN_SPACING_PER_MESSAGE: Millis = 1 / 5000;
 const NO_BYTES = new Uint8Array(0);
 
 /** The views of the message that is being delivered. Runs never nest, so consumers share them. */
@@ -65,6 +70,16 @@ export class DeliveryLoop {
   /** The command whose delivery is in the state, but which has not been sent, or 0. */
   #unsent = 0;
 
+  /** The ack wait after the first delivery, the second and so on. The last one repeats. */
+  #waits: readonly Millis[] = [];
+  /** Made for the first delivery. */
+  #scanDeadline: Deadline | null = null;
+  #nextScan: Millis = 0;
+
+  /** Milliseconds since 1970; 0 without a pause. */
+  #pauseEnd = 0;
+  #pauseTimer: Timer | null = null;
+
   constructor(consumer: Consumer, ackPrefix: Latin1) {
     const { config, stream } = consumer;
     this.#consumer = consumer;
@@ -75,7 +90,14 @@ export class DeliveryLoop {
   }
 
   configure(): void {
-    const { config, stream } = this.#consumer;
+    const { config, state, stream } = this.#consumer;
+    const waits = config.backoff.length > 0 ? config.backoff : [config.ack_wait];
+    // Without an ack wait, as under the ack policy `flow_control`, nothing is redelivered.
+    this.#waits = waits.map((wait) =>
+      config.ack_wait === 0 ? Number.POSITIVE_INFINITY : wait / NANOS_PER_MILLI,
+    );
+    if (state.pending.size > 0) this.#scanBy(stream.host.now());
+    this.#schedulePause();
     const { max_msg_size: maxSize } = stream.config;
     if (config.rate_limit_bps > 0) this.#pacer ??= new Pacer(stream.clock, 0);
     this.#pacer?.setRate(config.rate_limit_bps, maxSize > 0 ? maxSize : stream.options.maxPayload);
@@ -85,6 +107,8 @@ export class DeliveryLoop {
 
   close(): void {
     this.#isClosed = true;
+    this.#scanDeadline?.clear();
+    this.#pauseTimer?.clear();
     this.#later?.clear();
   }
 
@@ -116,6 +140,48 @@ export class DeliveryLoop {
     this.#later.noLaterThan(time);
   }
 
+  /** HOT PATH. The ack wait of a message with so many deliveries begins at `time`. */
+  awaitAck(time: Millis, deliveries: number): void {
+    this.#scanBy(Math.max(time + this.#waitAfter(deliveries), this.#nextScan));
+  }
+
+  /** Queues every pending message, as after a change of the deliver subject. */
+  redeliverAll(): void {
+    const { pending } = this.#consumer.state;
+    for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
+      pending.setDue(slot, true);
+    }
+  }
+
+  /** When the last ack wait ends; minus infinity without one. */
+  lastAckDeadline(): Millis {
+    const { pending } = this.#consumer.state;
+    let last = Number.NEGATIVE_INFINITY;
+    for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
+      last = Math.max(last, pending.time(slot) + this.#waitAfter(pending.deliveries(slot)));
+    }
+    return last;
+  }
+
+  /** How long `pause_until` still holds back the deliveries. */
+  pauseRemaining(): Millis {
+    const end = this.#pauseEnd;
+    return end === 0 ? 0 : Math.max(0, end - this.#consumer.stream.host.date());
+  }
+
+  announcePause(): void {
+    this.#consumer.advise("PAUSE", "consumer_pause", () => ({
+      paused: this.pauseRemaining() > 0,
+      pause_until: this.#consumer.config.pause_until ?? ZERO_TIME,
+    }));
+  }
+
+  /** The pause may now end at another time, or apply again. */
+  clockSet(): void {
+    if (this.#pauseTimer?.isSet === true) this.#endPause();
+    else this.#schedulePause();
+  }
+
   readonly #run = (): void => {
     this.#isScheduled = false;
     const consumer = this.#consumer;
@@ -124,10 +190,10 @@ export class DeliveryLoop {
     const { state, stream, outlet } = consumer;
     const now = stream.host.now();
     const before = state.deliveredConsumer;
-    const reason = consumer.pause.isPaused() ? "end" : this.#deliver(now);
+    const reason = this.pauseRemaining() > 0 ? "end" : this.#deliver(now);
     if (state.deliveredConsumer !== before) {
       consumer.lastDelivery = stream.host.date();
-      consumer.inactivity.touch(now);
+      consumer.markUsed(now);
       consumer.journal.touch();
     }
     consumer.countMemory();
@@ -140,7 +206,7 @@ export class DeliveryLoop {
 
   /** HOT PATH. Returns null if deliveries go on later without a new message or acknowledgement. */
   #deliver(now: Millis): StopReason | null {
-    const { config, state, stream, cursor, outlet, redelivery, acks } = this.#consumer;
+    const { config, state, stream, cursor, outlet, acks } = this.#consumer;
     const { pending } = state;
     const stored = this.#stored;
     const needsAck = config.ack_policy !== "none";
@@ -153,7 +219,7 @@ export class DeliveryLoop {
     for (let bytes = 0; outlet.isReady();) {
       if (bytes >= MAX_BYTES_PER_RUN || effort.steps >= until) return this.#resumeAt(now);
       if (bytes === 0 && !cursor.count()) return this.#catchUp();
-      const slot = pending.dueCount === 0 ? NO_SLOT : redelivery.next();
+      const slot = pending.dueCount === 0 ? NO_SLOT : this.#nextDue();
       const isNew = slot === NO_SLOT;
       if (isNew) {
         if (pending.size >= maxPending) return "acks";
@@ -181,7 +247,7 @@ export class DeliveryLoop {
         cursor.advance(stored.seq);
         state.delivered(stored.seq, needsAck, now);
       } else state.redelivered(slot, now);
-      if (needsAck) redelivery.expect(now, deliveries);
+      if (needsAck) this.awaitAck(now, deliveries);
       else stream.acked(stored.seq);
     }
     return null;
@@ -207,7 +273,7 @@ export class DeliveryLoop {
   }
 
   #sendRecorded(now: Millis): null {
-    const { cursor, state, stream, outlet, redelivery } = this.#consumer;
+    const { cursor, state, stream, outlet } = this.#consumer;
     if (!outlet.isReady()) return null;
     const isLoaded = stream.store.load(this.#unsent, this.#stored, this.wake);
     if (!isLoaded && stream.store.isWaiting) return null;
@@ -217,7 +283,7 @@ export class DeliveryLoop {
       if (!outlet.send(this.#message, size, now)) return null;
       if (this.#pacer?.isActive === true) this.#pacer.sent(this.#stored, size, now);
       state.restartWait(slot, now);
-      redelivery.expect(now, 1);
+      this.awaitAck(now, 1);
     }
     this.#unsent = 0;
     this.wake();
@@ -312,5 +378,77 @@ export class DeliveryLoop {
       else store.sync(done);
     }
     return this.#safeThrough();
+  }
+
+  /** The slot of the next message to redeliver, or `NO_SLOT`. */
+  #nextDue(): number {
+    const { pending } = this.#consumer.state;
+    for (;;) {
+      const slot = pending.firstDue();
+      if (slot === NO_SLOT || !this.#isSpent(slot)) return slot;
+      this.#giveUp(slot);
+    }
+  }
+
+  #scanBy(time: Millis): void {
+    this.#scanDeadline ??= new Deadline(this.#consumer.stream.host, this.#scan.bind(this));
+    this.#scanDeadline.noLaterThan(time);
+  }
+
+  #waitAfter(deliveries: number): Millis {
+    return this.#waits[Math.min(deliveries, this.#waits.length) - 1] as Millis;
+  }
+
+  /** Queues the messages whose ack wait or backoff has ended, up to `max_deliver`. */
+  #scan(): void {
+    const { state, stream } = this.#consumer;
+    const { pending } = state;
+    const now = stream.host.now();
+    let earliest = Number.POSITIVE_INFINITY;
+    for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
+      if (pending.isDue(slot)) continue;
+      const deadline = pending.time(slot) + this.#waitAfter(pending.deliveries(slot));
+      if (deadline > now) earliest = Math.min(earliest, deadline);
+      else if (this.#isSpent(slot)) this.#giveUp(slot);
+      else pending.setDue(slot, true);
+    }
+    pending.trim();
+    this.#nextScan = now + pending.size * SCAN_SPACING_PER_MESSAGE;
+    this.#scanBy(Math.max(earliest, this.#nextScan));
+    this.wake();
+  }
+
+  #isSpent(slot: number): boolean {
+    const { config, state } = this.#consumer;
+    return config.max_deliver > 0 && state.pending.deliveries(slot) >= config.max_deliver;
+  }
+
+  #giveUp(slot: number): void {
+    const consumer = this.#consumer;
+    const { pending } = consumer.state;
+    consumer.advise("MAX_DELIVERIES", "max_deliver", () => ({
+      stream_seq: pending.sequence(slot),
+      deliveries: pending.deliveries(slot),
+    }));
+    consumer.state.exhaust(slot);
+    consumer.journal.touch();
+  }
+
+  /** Returns whether the consumer is paused. */
+  #schedulePause(): boolean {
+    this.#pauseEnd = pauseEnd(this.#consumer.config);
+    const remaining = this.pauseRemaining();
+    if (remaining > 0) {
+      this.#pauseTimer ??= this.#consumer.stream.host.timer(() => this.#endPause());
+      this.#pauseTimer.set(Math.ceil(remaining));
+    } else this.#pauseTimer?.clear();
+    return remaining > 0;
+  }
+
+  #endPause(): void {
+    // The wall clock may lag behind the timer's clock.
+    if (this.#schedulePause()) return;
+    this.announcePause();
+    this.wake();
   }
 }

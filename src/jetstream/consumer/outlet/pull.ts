@@ -97,7 +97,7 @@ export class PullOutlet implements Outlet {
   }
 
   receive(reply: Latin1, body: string): void {
-    const { config, stream, delivery, inactivity } = this.#consumer;
+    const { config, stream, delivery } = this.#consumer;
     const last = this.#lastTarget;
     const target = last !== null && last.subject === reply ? last : stream.bus.target(reply);
     this.#lastTarget = target;
@@ -111,7 +111,7 @@ export class PullOutlet implements Outlet {
       return;
     }
     const now = stream.host.now();
-    inactivity.touch(now);
+    this.#consumer.markUsed(now);
     const refusal =
       this.#checkPin(request) ?? this.#checkNoWait(request) ?? this.#checkServerLimits(target);
     if (refusal !== null) sendStatus(target, refusal);
@@ -342,7 +342,7 @@ export class PullOutlet implements Outlet {
     this.#retain((waiter) => {
       if (now >= waiter.expiresAt) {
         waiter.end("408 Request Timeout");
-        consumer.inactivity.touch(now);
+        consumer.markUsed(now);
         return false;
       }
       if (!this.#hasInterest(waiter) && !this.#mayGainInterest(waiter, now)) return false;

@@ -142,7 +142,7 @@ export class PushOutlet implements Outlet {
     const now = this.#consumer.stream.host.now();
     this.isBound = isBound;
     this.#lastSent = now;
-    this.#consumer.inactivity.touch(now);
+    this.#consumer.markUsed(now);
     if (isBound) this.#heartbeat?.noLaterThan(now + this.#interval);
     else this.#heartbeat?.clear();
   }
