@@ -2,18 +2,20 @@
  * HOT PATH. Sends a backlog in one of JetStream's fast batches, in the gap mode `fail`. The stream
  * stores nothing of such a batch after a missing message. Nothing that could overtake a message of its
  * subject in the batch is sent until that has ended, so each subject keeps its order.
+ *
+ * A plan reads ahead of the cursor, because a batch's last message must say that it is the last.
+ * JetStream can also close a batch with an empty message, but plain subscribers would receive that.
  * docs/internals/spool-internals.md says what the stream's answers prove.
  */
 import { type Millis, quoteText } from "../../core/index.ts";
 import type { Hub } from "../hub/hub.ts";
 import { type BatchAnswer, readBatchAnswer, readFlowAck } from "../hub/publish-ack.ts";
 import type { SpoolQueue } from "../queue.ts";
-import type { SpoolRecord } from "../record.ts";
+import { SpoolRecord } from "../record.ts";
 import { type AckWindow, weightOf } from "./ack-window.ts";
 import { Batch } from "./batch.ts";
 import { BatchFilter, isPlain } from "./batch-filter.ts";
-import { BatchPlanner, type Role } from "./batch-plan.ts";
-import { subjectOf } from "./batch-subjects.ts";
+import { BatchSubjects, subjectOf } from "./batch-subjects.ts";
 import { BatchWaits, WAIT_PART } from "./batch-waits.ts";
 import type { Flights } from "./flights.ts";
 import { type Lane, MAX_FAILURES } from "./lane.ts";
@@ -37,6 +39,9 @@ const BUSY_DELAY: Millis = 500;
 const BUSY_COST = 1 / 8;
 /** A stream with too many open batches still takes single messages, so the lane waits less for it. */
 const CROWDED_COST = 1 / 2;
+/** One step of the plan reads this far ahead. */
+const MAX_PLANNED_MESSAGES = 128;
+const MAX_PLANNED_BYTES = 64 * 1024;
 const NO_BATCHES = "the other end answers each message, as a spool or a server before 2.14 does";
 const STILL_STORING = 10158;
 const DISABLED = 10205;
@@ -49,6 +54,23 @@ const TOO_MANY_OPEN = 10211;
  * - `stopped`: all messages go one by one until the next link.
  */
 type Phase = "untried" | "probing" | "running" | "stopped";
+
+/**
+ * - `member`: the message can join a batch.
+ * - `unrelated`: no batch holds its subject, so it may be sent while one is open.
+ * - `alone`: it cannot join a batch, and waits for one that holds older messages of its subject.
+ * - `single`: it cannot join a batch, and waits for any.
+ */
+export type Role = "member" | "unrelated" | "alone" | "single";
+
+/** No message after `from` up to `scanned` must wait, and `last` is the last member among them. */
+interface Plan {
+  readonly from: number;
+  last: number;
+  scanned: number;
+  /** The bytes of the `alone` messages after `last`. */
+  gap: number;
+}
 
 export interface BatchOwner {
   readonly hub: Hub;
@@ -72,11 +94,15 @@ export class Batches {
   readonly #flights: Flights;
   readonly #peer: Peer;
   readonly #filter = new BatchFilter();
-  readonly #planner: BatchPlanner;
+  readonly #subjects = new BatchSubjects();
+  readonly #record = new SpoolRecord();
   readonly #waits: BatchWaits;
   readonly #startedAt: Millis;
   #phase: Phase = "untried";
   #batch: Batch | null = null;
+  #plan: Plan | null = null;
+  /** The subject whose order ends the plan, or null. */
+  #obstacle: number | null = null;
   #lastId = 0;
   #lastProbe = 0;
   #rate = 0;
@@ -91,10 +117,6 @@ export class Batches {
     this.#queue = queue;
     this.#flights = flights;
     this.#peer = peer;
-    this.#planner = new BatchPlanner(queue, {
-      roleOf: (record) => this.#roleAhead(record),
-      maxGap: () => peer.pace * MAX_MESSAGE_TIME,
-    });
     this.#waits = new BatchWaits(owner.hub);
     this.#startedAt = owner.hub.now;
   }
@@ -121,10 +143,10 @@ export class Batches {
   prepare(cursor: number, end: number, rate: number, now: Millis): boolean {
     this.#rate = rate;
     if (this.#batch !== null)
-      return this.#batch.isOpen && this.#planner.advance(cursor, end, rate, this.#batch.first);
+      return this.#batch.isOpen && this.#readAhead(cursor, end, this.#batch.first);
     if (this.#phase === "running" && !this.#filter.isEmpty && !this.#waits.pausesAll)
-      return this.#planner.advance(cursor, end, rate);
-    this.#planner.clear();
+      return this.#readAhead(cursor, end);
+    this.#clearPlan();
     return now >= this.#probeAt;
   }
 
@@ -139,8 +161,9 @@ export class Batches {
     const isEligible = role === "member" && hub.keepsId(record);
     if (this.#phase === "untried") return isEligible ? this.#probe(record, key, end) : null;
     // The plan holds although a new subscriber at the hub changes the key, so the batch can be closed.
-    const isPlanned = this.#batch !== null && this.#planner.covers(seq);
-    const { subjects } = this.#planner;
+    const plan = this.#plan;
+    const isPlanned = this.#batch !== null && plan !== null && seq > plan.from && seq <= plan.last;
+    const subjects = this.#subjects;
     // The plan skips a subject whose stream is not known yet, and that may be another stream.
     const wasSkipped =
       isPlanned && !subjects.hasMember(subjectOf(record), this.#batch?.first ?? seq);
@@ -155,7 +178,7 @@ export class Batches {
       this.#filter.watch(seq, isEligible ? record.size : 0, key);
       return null;
     }
-    const isLast = seq >= this.#planner.last || !wantsBatches;
+    const isLast = seq >= this.#lastPlanned || !wantsBatches;
     const batch = this.#batch ?? (isLast ? null : this.#open(seq));
     if (batch === null) return null;
     subjects.joined(record);
@@ -183,7 +206,7 @@ export class Batches {
   check(cursor: number, now: Millis): Millis {
     const batch = this.#batch;
     if (batch === null) return this.#probeAt > now ? this.#probeAt : Infinity;
-    if (cursor > this.#planner.last) this.abandon();
+    if (cursor > this.#lastPlanned) this.abandon();
     if (batch.isOpen || batch.expectsAnswer) return Infinity;
     this.#lastTaken = this.#flights.batchMember(batch.first, batch.outstanding);
     if (batch.refused === null) this.#chargeWait(batch);
@@ -193,7 +216,7 @@ export class Batches {
 
   /** The open batch gets no further message. What its acknowledgements do not cover is sent again. */
   abandon(): void {
-    this.#planner.clear();
+    this.#clearPlan();
     if (this.#batch?.isOpen !== true) return;
     this.#batch.end(this.#owner.hub.now);
     this.#peer.askToConfirm(true);
@@ -281,11 +304,72 @@ export class Batches {
     return role === "member" && !this.#mayJoin(record, key) ? "alone" : role;
   }
 
+  /** The last message that is known to continue a batch, or 0. */
+  get #lastPlanned(): number {
+    return this.#plan?.last ?? 0;
+  }
+
+  #clearPlan(): void {
+    this.#plan = null;
+    this.#subjects.clear();
+  }
+
+  /**
+   * Looks for a member after the cursor's message, up to `end`. `unconfirmed` is the open batch's first
+   * such message. Returns false while the disk is read.
+   */
+  #readAhead(cursor: number, end: number, unconfirmed = cursor): boolean {
+    const seq = this.#queue.log.index.next(cursor);
+    if (seq === 0) return true;
+    const record = this.#record;
+    if (this.#plan === null || seq < this.#plan.from || seq > this.#plan.scanned) {
+      if (this.#queue.poll(seq, record) === "later") return false;
+      if (this.#roleAhead(record) === "member") this.#subjects.planMember(record);
+      this.#plan = { from: seq, last: seq, scanned: seq, gap: 0 };
+    }
+    const plan = this.#plan;
+    if (seq !== plan.last && seq < plan.scanned) return true;
+    this.#obstacle = null;
+    // With `rate`, a distant member would come after the stream has forgotten the batch.
+    let left = Math.min(MAX_PLANNED_MESSAGES, this.#rate || Infinity);
+    for (
+      let bytes = 0;
+      left > 0 && (bytes < MAX_PLANNED_BYTES || plan.gap > 0);
+      left--, bytes += record.size
+    ) {
+      const found = this.#queue.poll(plan.scanned + 1, record);
+      if (found === "later") return plan.last > seq;
+      if (found === "end" || record.seq > end) break;
+      if (!this.#extendPlan(plan, record, unconfirmed)) break;
+      plan.scanned = record.seq;
+    }
+    return true;
+  }
+
+  /** Returns false if the batch must end before this message. */
+  #extendPlan(plan: Plan, record: SpoolRecord, unconfirmed: number): boolean {
+    const role = this.#roleAhead(record);
+    if (role === "member") {
+      plan.last = record.seq;
+      plan.gap = 0;
+      this.#subjects.planMember(record);
+    }
+    if (role !== "alone") return role !== "single";
+    // The stream may forget a batch while more bytes than this cross the line.
+    if (plan.gap + record.size > this.#peer.pace * MAX_MESSAGE_TIME) return false;
+    if (!this.#subjects.planAlone(record, unconfirmed)) {
+      this.#obstacle = subjectOf(record);
+      return false;
+    }
+    plan.gap += record.size;
+    return true;
+  }
+
   #probe({ seq, size }: SpoolRecord, key: number, end: number): Batch | null {
     const isShort = seq > this.lastRepeat && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
     if (isShort || seq <= this.#lastTaken) return null;
     this.#phase = "probing";
-    this.#planner.clear();
+    this.#clearPlan();
     this.#lastProbe = seq;
     this.#filter.watch(seq, size, key, true);
     const batch = (this.#batch = new Batch(seq, 1, seq, this.#peer.position, this.#owner.hub.now));
@@ -366,7 +450,7 @@ export class Batches {
   }
 
   #chargeWait({ endedAt, isClosed }: Batch): void {
-    this.#waits.charge(this.#owner.hub.now - endedAt, isClosed ? this.#planner.obstacle : null);
+    this.#waits.charge(this.#owner.hub.now - endedAt, isClosed ? this.#obstacle : null);
   }
 
   #fail(batch: Batch, cause: string, cost = 1): void {
@@ -380,7 +464,7 @@ export class Batches {
 
   #withdraw(batch: Batch): void {
     this.#batch = null;
-    this.#planner.clear();
+    this.#clearPlan();
     this.lastRepeat = Math.max(this.lastRepeat, batch.last);
     if (this.#flights.withdrawBatch(batch)) this.#owner.rewind(batch.first);
   }
