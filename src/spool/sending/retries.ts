@@ -5,7 +5,7 @@
  * stream, and the retry follows only if the stream may take it now. Where the hub cannot tell, the
  * oldest message is retried at growing intervals. Probes and retries wait for the budget.
  */
-import { isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import type { Millis } from "../../core/index.ts";
 import { backoff } from "../backoff.ts";
 import type { Hub } from "../hub/hub.ts";
 import { type Finding, type StreamFacts } from "../hub/stream-api.ts";
@@ -15,17 +15,10 @@ import { SpoolRecord } from "../record.ts";
 import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
 import { POLICIES } from "./policy.ts";
-import { SilenceWatch } from "./silence-watch.ts";
+import { DELAY_PER_BYTE, dueAt, MIN_DELAY, type RetrySchedules, type Schedule } from "./retry-schedules.ts";
 
-const MIN_DELAY: Millis = 500;
-/** A retry without a sign of success waits at least this long for each byte. */
-const DELAY_PER_BYTE: Millis = 0.2;
-/** That wait doubles up to this, so that the budget's few large retries cover a long time. */
+/** The wait of `DELAY_PER_BYTE` doubles up to this, so that the budget's few large retries cover a long time. */
 const MAX_DELAY_PER_BYTE: Millis = 20;
-/** A stream that has given a late answer is not probed for this long. */
-const LATE_ANSWER_DELAY: Millis = 10_000;
-/** After this time, the budget may pay for a large message on a link that is no longer than before. */
-const INTERRUPTED_DELAY: Millis = 600_000;
 /** A stream that is full again is probed once, and then after this part of its last wait. */
 const EXPECTED_PART = 0.9;
 const MESSAGES_PER_RETRY = 16;
@@ -46,23 +39,6 @@ export interface RetryOwner {
   report(cause: Cause, record: SpoolRecord): void;
 }
 
-interface Schedule {
-  /** `waiting`: the next step is due at `at`. `probing`: it follows the result. `ready`: it is due. */
-  state: "waiting" | "probing" | "ready";
-  at: Millis;
-  /** The result of a probe, or `likely` if something else shows that a retry should succeed. */
-  evidence: Finding | "likely" | null;
-  /** The stream's condition at the last retry, and when a retry is due without a change in it. */
-  condition: string;
-  blindAt: Millis;
-  silence: SilenceWatch;
-  /** The room that the stream has left after the last retry, if that is known and limited. */
-  room: StreamRoom | null;
-}
-
-const dueAt = ({ state, at }: Schedule): Millis =>
-  state === "waiting" ? at : state === "ready" ? 0 : Infinity;
-
 function delayOf({ refusal, since }: Cause, part: number, now: Millis): Millis {
   const { first, longest } = POLICIES[refusal.kind];
   return backoff(now - since, part, first || MIN_DELAY, longest);
@@ -74,53 +50,14 @@ export class Retries {
   readonly #hub: Hub;
   readonly #queue: SpoolQueue;
   readonly #record = new SpoolRecord();
-  readonly #schedules = new WeakMap<Cause, Schedule>();
-  readonly #startedAt: Millis;
-  /** How long a stream was full before it last had some room. */
-  #lastWait: { readonly key: string; readonly wait: Millis } | null = null;
+  readonly #schedules: RetrySchedules;
 
-  constructor(owner: RetryOwner, lane: Lane, hub: Hub, queue: SpoolQueue) {
+  constructor(owner: RetryOwner, lane: Lane, hub: Hub, queue: SpoolQueue, schedules: RetrySchedules) {
     this.#owner = owner;
     this.#lane = lane;
     this.#hub = hub;
     this.#queue = queue;
-    this.#startedAt = hub.now;
-  }
-
-  get nextAt(): Millis {
-    return Math.min(...this.#lane.holds.causes.map((cause) => dueAt(this.#scheduleOf(cause))));
-  }
-
-  /** The peer subscribed to `pattern`, as a stream does when it has a new leader. */
-  subscribed(pattern: Latin1): void {
-    for (const cause of this.#lane.holds.causes) {
-      const [{ key } = { key: 0 }] = cause.holds;
-      if (cause.refusal.kind === "silence" && typeof key === "string" && isSubset(key, pattern))
-        this.expectSuccess(cause, MIN_DELAY / 2);
-    }
-  }
-
-  /** Retries after this delay, without a probe. */
-  expectSuccess(cause: Cause, delay: Millis = 0): void {
-    const schedule = this.#scheduleOf(cause);
-    const at = Math.min(dueAt(schedule), this.#hub.now + delay);
-    Object.assign(schedule, { state: "waiting", at, evidence: "likely" });
-  }
-
-  /** A silent stream has given a late answer, so more may follow. */
-  postpone(cause: Cause): void {
-    const { now, link } = this.#hub;
-    const silence = new SilenceWatch(now, link.bytesAheadOfAnswers);
-    const at = now + LATE_ANSWER_DELAY;
-    Object.assign(this.#scheduleOf(cause), { state: "waiting", at, evidence: null, silence });
-  }
-
-  /** A stream has accepted a retry. Returns the room that it has left, if that is known and limited. */
-  accepted(cause: Cause): StreamRoom | null {
-    const { room } = this.#scheduleOf(cause);
-    const wait = Math.min(this.#hub.now - cause.since, POLICIES.stream.longest);
-    this.#lastWait = room === null ? null : { key: cause.refusal.key, wait };
-    return room;
+    this.#schedules = schedules;
   }
 
   /** Takes the steps that are due. Returns the holds whose `tried` messages are to be sent now. */
@@ -129,7 +66,7 @@ export class Retries {
   }
 
   #step(cause: Cause, now: Millis): Hold[] {
-    const schedule = this.#scheduleOf(cause);
+    const schedule = this.#schedules.of(cause);
     if (dueAt(schedule) > now || cause.holds.size === 0) return [];
     const { kind } = cause.refusal;
     schedule.state = "waiting";
@@ -169,7 +106,7 @@ export class Retries {
 
   /** The time of the next step, or null for the delay of the cause's policy. */
   #nextStepAt(hold: Hold, hasFacts: boolean, isRetried: boolean): Millis | null {
-    const schedule = this.#scheduleOf(hold.cause);
+    const schedule = this.#schedules.of(hold.cause);
     const { refusal, since } = hold.cause;
     const { now } = this.#hub;
     // What has settled one subject is likely to settle the next.
@@ -177,36 +114,9 @@ export class Retries {
       return this.#lane.holds.has(hold) ? schedule.silence.nextProbeAt(now) : now;
     if (refusal.kind === "staleId" && this.#record.addedBytes > 0) return now + MIN_DELAY;
     if (!hasFacts) return schedule.blindAt > now ? schedule.blindAt : null;
-    if (isRetried || this.#lastWait?.key !== refusal.key) return null;
-    return Math.max(schedule.at, since + this.#lastWait.wait * EXPECTED_PART);
-  }
-
-  #scheduleOf(cause: Cause): Schedule {
-    let schedule = this.#schedules.get(cause);
-    if (schedule !== undefined) return schedule;
-    const silence = new SilenceWatch(cause.since, this.#hub.link.bytesAheadOfAnswers);
-    const [{ first } = { first: 0 }] = cause.holds;
-    const blindAt = cause.since + this.#queue.sizeOf(first) * DELAY_PER_BYTE;
-    const at = this.#firstStepAt(cause);
-    schedule = {
-      state: "waiting",
-      at,
-      evidence: null,
-      condition: "",
-      blindAt,
-      silence,
-      room: null,
-    };
-    this.#schedules.set(cause, schedule);
-    return schedule;
-  }
-
-  #firstStepAt({ refusal, since }: Cause): Millis {
-    const { now, budget } = this.#hub;
-    const { first } = POLICIES[refusal.kind];
-    if (refusal.kind !== "interrupted") return now + first;
-    const isAffordable = now - since > INTERRUPTED_DELAY && budget.hasNoDebt;
-    return this.#startedAt + (isAffordable ? first : 2 * this.#lane.longestInterrupted);
+    const { lastWait } = this.#schedules;
+    if (isRetried || lastWait?.key !== refusal.key) return null;
+    return Math.max(schedule.at, since + lastWait.wait * EXPECTED_PART);
   }
 
   /** The holds whose turn it is, each with the messages that a retry would take. */
@@ -304,7 +214,7 @@ export class Retries {
         found.push(record.seq);
       } else if (found.length === 0) hold.first = from;
       if (steps < MAX_STEPS) continue;
-      if (found.length === 0) this.#scheduleOf(hold.cause).state = "ready";
+      if (found.length === 0) this.#schedules.of(hold.cause).state = "ready";
       break;
     }
     return found;
