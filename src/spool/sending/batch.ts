@@ -23,6 +23,8 @@ export class Batch implements BatchPlace {
   /** The next message closes the batch, because another flow would suit the line better. */
   needsNewFlow = false;
   flushedAt: Millis;
+  /** No answer came in time, and its messages are queued again. */
+  hasTimedOut = false;
 
   constructor(id: number, flow: number, first: number, start: number, now: Millis) {
     this.id = id;

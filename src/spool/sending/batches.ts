@@ -17,10 +17,11 @@ import { Batch } from "./batch.ts";
 import { BatchFilter, isPlain } from "./batch-filter.ts";
 import { BatchSubjects, subjectOf } from "./batch-subjects.ts";
 import { BatchWaits, WAIT_PART } from "./batch-waits.ts";
-import type { Flights } from "./flights.ts";
+import type { FlightQueue } from "./flights.ts";
 import { type Lane, MAX_FAILURES } from "./lane.ts";
 import { type BatchPlace, BY_ACK, type Peer } from "./peer.ts";
 import type { Refusal } from "./policy.ts";
+import type { SendBuffer } from "./send-buffer.ts";
 
 /** Fewer messages do not repay the round trip of a probe. */
 const MIN_BACKLOG = 32;
@@ -61,7 +62,7 @@ type Phase = "untried" | "probing" | "running" | "stopped";
  * - `alone`: it cannot join a batch, and waits for one that holds older messages of its subject.
  * - `single`: it cannot join a batch, and waits for any.
  */
-export type Role = "member" | "unrelated" | "alone" | "single";
+type Role = "member" | "unrelated" | "alone" | "single";
 
 /** No message after `from` up to `scanned` must wait, and `last` is the last member among them. */
 interface Plan {
@@ -72,13 +73,9 @@ interface Plan {
   gap: number;
 }
 
-export interface BatchOwner {
-  readonly hub: Hub;
-  readonly window: AckWindow;
-  readonly wantsBatches: boolean;
-  /** A message's role, as far as the lane's holds and settings decide it. */
-  roleOf(record: SpoolRecord): Role;
-  rewind(seq: number): void;
+/** A batch may be repeated, so its messages must keep their IDs. */
+export function wantsBatches({ spool, hub }: SendBuffer): boolean {
+  return spool.settings.batch === true && !spool.isStopping && hub.link.keepsHeaders;
 }
 
 export class Batches {
@@ -86,12 +83,12 @@ export class Batches {
   problem = "";
   /** The number of messages that batches have confirmed on this link. */
   confirmed = 0;
-  /** The messages up to this sequence may have been in a batch that failed. */
-  lastRepeat = 0;
-  readonly #owner: BatchOwner;
+  readonly #buffer: SendBuffer;
+  readonly #hub: Hub;
+  readonly #window: AckWindow;
   readonly #lane: Lane;
   readonly #queue: SpoolQueue;
-  readonly #flights: Flights;
+  readonly #flights: FlightQueue;
   readonly #peer: Peer;
   readonly #filter = new BatchFilter();
   readonly #subjects = new BatchSubjects();
@@ -99,7 +96,6 @@ export class Batches {
   readonly #waits: BatchWaits;
   readonly #startedAt: Millis;
   #phase: Phase = "untried";
-  #batch: Batch | null = null;
   #plan: Plan | null = null;
   /** The subject whose order ends the plan, or null. */
   #obstacle: number | null = null;
@@ -111,14 +107,16 @@ export class Batches {
   /** The lane waits until this time. */
   #probeAt: Millis = -Infinity;
 
-  constructor(owner: BatchOwner, lane: Lane, queue: SpoolQueue, flights: Flights, peer: Peer) {
-    this.#owner = owner;
-    this.#lane = lane;
-    this.#queue = queue;
-    this.#flights = flights;
-    this.#peer = peer;
-    this.#waits = new BatchWaits(owner.hub);
-    this.#startedAt = owner.hub.now;
+  constructor(buffer: SendBuffer) {
+    this.#buffer = buffer;
+    this.#hub = buffer.hub;
+    this.#window = buffer.flights.window;
+    this.#lane = buffer.lane;
+    this.#queue = buffer.spool.queue;
+    this.#flights = buffer.flights.inTurn;
+    this.#peer = buffer.peer;
+    this.#waits = new BatchWaits(buffer.hub);
+    this.#startedAt = buffer.hub.now;
   }
 
   /** Whether a batch is in flight. Each message must then pass `prepare` and `add`. */
@@ -135,10 +133,6 @@ export class Batches {
     return this.#batch !== null && this.#batch.duePosition === Infinity && this.#batch.isOpen;
   }
 
-  get duePosition(): number {
-    return this.#batch?.duePosition ?? Infinity;
-  }
-
   /** Call it before each message of a backlog that ends at `end`. Returns false if the sender must wait. */
   prepare(cursor: number, end: number, rate: number, now: Millis): boolean {
     this.#rate = rate;
@@ -152,7 +146,7 @@ export class Batches {
 
   /** Adds the message that was judged last. Null if it goes alone, and `wait` if it cannot go yet. */
   add(record: SpoolRecord, end: number): BatchPlace | "wait" | null {
-    const { hub, window, wantsBatches } = this.#owner;
+    const hub = this.#hub;
     const { seq } = record;
     if (this.#phase === "stopped" || !hub.isForStream) return null;
     const key = this.#peer.interestKey;
@@ -178,13 +172,13 @@ export class Batches {
       this.#filter.watch(seq, isEligible ? record.size : 0, key);
       return null;
     }
-    const isLast = seq >= this.#lastPlanned || !wantsBatches;
+    const isLast = seq >= this.#lastPlanned || !wantsBatches(this.#buffer);
     const batch = this.#batch ?? (isLast ? null : this.#open(seq));
     if (batch === null) return null;
     subjects.joined(record);
     batch.count++;
     batch.last = seq;
-    batch.isClosed = batch.count > 1 && (isLast || batch.needsNewFlow || window.isFull);
+    batch.isClosed = batch.count > 1 && (isLast || batch.needsNewFlow || this.#window.isFull);
     return batch;
   }
 
@@ -194,7 +188,7 @@ export class Batches {
     const peer = this.#peer;
     if (batch.duePosition === Infinity && batch.expectsAnswer) batch.duePosition = peer.position;
     if (!batch.isClosed && this.#rate === 0) return;
-    const { now } = this.#owner.hub;
+    const { now } = this.#hub;
     if (batch.isClosed) batch.end(now);
     else if (peer.written <= batch.start || now < batch.flushedAt + FLOW_TIME) return;
     // A long `linger` would otherwise keep the rest until the stream has forgotten the batch.
@@ -217,9 +211,7 @@ export class Batches {
   /** The open batch gets no further message. What its acknowledgements do not cover is sent again. */
   abandon(): void {
     this.#clearPlan();
-    if (this.#batch?.isOpen !== true) return;
-    this.#batch.end(this.#owner.hub.now);
-    this.#peer.askToConfirm(true);
+    this.#buffer.endBatch();
   }
 
   /** Takes an answer to the message at a place of the batch `id`. */
@@ -235,7 +227,7 @@ export class Batches {
     if (refusal?.code === DISABLED) this.#stop(`${refusal.text}. Give the stream --allow-fast`);
     else if (this.#phase === "probing") {
       if (!this.#probed(batch, answer, refusal))
-        this.#owner.hub.answer(id, false, bytes, start, end);
+        this.#hub.answer(id, false, bytes, start, end);
     } else if (refusal !== null) this.#refused(batch, place, refusal);
     else if (count === undefined) this.#stop(NO_BATCHES);
     else this.#finished(batch, count);
@@ -247,7 +239,7 @@ export class Batches {
     if (answer === null) return;
     const { outcome } = answer;
     if (this.#batch?.id === seq) {
-      this.#batch = null;
+      this.#flights.batch = null;
       this.#phase = "running";
       this.#flights.awaitAlone(seq);
       if (outcome === null || typeof outcome === "string") return this.#stop(NO_BATCHES);
@@ -256,8 +248,12 @@ export class Batches {
     this.#learnFrom(seq, answer);
   }
 
-  timedOut(): void {
-    if (this.#batch !== null) this.#fail(this.#batch, "no stream has answered");
+  timedOut(batch: Batch): void {
+    this.#fail(batch, "no stream has answered");
+  }
+
+  get #batch(): Batch | null {
+    return this.#flights.batch;
   }
 
   #learnFrom(seq: number, answer: BatchAnswer): void {
@@ -270,9 +266,11 @@ export class Batches {
   /** The role of a message that goes to a stream, before `#isProven`. */
   #roleOf(record: SpoolRecord, key: number): Role {
     if (record.isReserved || this.#filter.isForeign(key)) return "unrelated";
-    const role = this.#owner.roleOf(record);
-    if (role !== "member") return role;
-    return isPlain(record) && record.size <= this.#peer.pace * MAX_MESSAGE_TIME ? role : "alone";
+    const buffer = this.#buffer;
+    if (!buffer.isQueued(record) || buffer.spool.index.latest.match(record)) return "unrelated";
+    if (record.seq <= buffer.cursor.lastReleased || buffer.cursor.limitsRoom) return "single";
+    const fits = record.size <= this.#peer.pace * MAX_MESSAGE_TIME;
+    return fits && isPlain(record) ? "member" : "alone";
   }
 
   /** What a lost link has left unconfirmed may still be on its way to the stream. */
@@ -292,12 +290,12 @@ export class Batches {
 
   /** Whether the repeats have ended without a newly stored message, so that another probe is due. */
   #followsRepeats(seq: number): boolean {
-    const last = Math.max(this.lastRepeat, this.#lane.lastUnconfirmed);
+    const last = Math.max(this.#buffer.lastInFailedBatch, this.#lane.lastUnconfirmed);
     return this.#filter.isEmpty && this.#lastProbe <= last && seq > last;
   }
 
   #roleAhead(record: SpoolRecord): Role {
-    if (!this.#owner.hub.isWanted(record, this.#peer) || this.#owner.hub.decide(record) !== BY_ACK)
+    if (!this.#hub.isWanted(record, this.#peer) || this.#hub.decide(record) !== BY_ACK)
       return "unrelated";
     const key = this.#peer.interestKey;
     const role = this.#roleOf(record, key);
@@ -366,13 +364,13 @@ export class Batches {
   }
 
   #probe({ seq, size }: SpoolRecord, key: number, end: number): Batch | null {
-    const isShort = seq > this.lastRepeat && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
+    const isShort = seq > this.#buffer.lastInFailedBatch && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
     if (isShort || seq <= this.#lastTaken) return null;
     this.#phase = "probing";
     this.#clearPlan();
     this.#lastProbe = seq;
     this.#filter.watch(seq, size, key, true);
-    const batch = (this.#batch = new Batch(seq, 1, seq, this.#peer.position, this.#owner.hub.now));
+    const batch = (this.#flights.batch = new Batch(seq, 1, seq, this.#peer.position, this.#hub.now));
     batch.count = 1;
     batch.isClosed = true;
     return batch;
@@ -382,14 +380,14 @@ export class Batches {
   #probed(batch: Batch, answer: BatchAnswer, refusal: Refusal | null): boolean {
     const isCrowded = refusal?.code === TOO_MANY_OPEN;
     if (isCrowded || refusal?.kind === "busy" || refusal?.code === STILL_STORING) {
-      this.#probeAt = this.#owner.hub.now + BUSY_DELAY;
+      this.#probeAt = this.#hub.now + BUSY_DELAY;
       this.#fail(batch, refusal.text, isCrowded ? CROWDED_COST : BUSY_COST);
       return true;
     }
     if (answer.outcome !== "stream" || answer.count !== 1) return false;
     if (this.confirmed === 0) this.#lane.batchFailuresLeft = MAX_FAILURES;
     this.#phase = "running";
-    this.#batch = null;
+    this.#flights.batch = null;
     this.#filter.stream ||= answer.stream;
     this.#learnFrom(batch.id, answer);
     this.#confirm(batch, 1);
@@ -399,14 +397,14 @@ export class Batches {
   #open(seq: number): Batch | null {
     const flow = this.#bestFlow;
     if (flow < 2) return null;
-    const { now } = this.#owner.hub;
-    return (this.#batch = new Batch(--this.#lastId, flow, seq, this.#peer.position, now));
+    const { now } = this.#hub;
+    return (this.#flights.batch = new Batch(--this.#lastId, flow, seq, this.#peer.position, now));
   }
 
   get #bestFlow(): number {
-    const { hub, window } = this.#owner;
+    const window = this.#window;
     const size = this.#queue.bytes / Math.max(1, this.#queue.count);
-    const age = Math.max(FLOW_TIME, hub.now - this.#startedAt);
+    const age = Math.max(FLOW_TIME, this.#hub.now - this.#startedAt);
     const ofStream = Math.max(FIRST_FLOW, (this.confirmed * FLOW_TIME) / age);
     const ofLine = (this.#peer.pace * FLOW_TIME) / size;
     const ofWindow = window.size / (2 * window.batchShare * weightOf(size));
@@ -427,7 +425,7 @@ export class Batches {
     // A new leader may acknowledge all of a closed batch, and then sends no final answer.
     if (batch.isClosed && place === batch.count) return this.#finished(batch, place);
     this.#confirm(batch, place);
-    const { now, link } = this.#owner.hub;
+    const { now, link } = this.#hub;
     if ((now - batch.openedAt) * WAIT_PART < link.roundTrip) return;
     const ratio = this.#bestFlow / batch.flow;
     batch.needsNewFlow ||= batch.isOpen && Math.max(ratio, 1 / ratio) >= FLOW_TOLERANCE;
@@ -435,7 +433,7 @@ export class Batches {
 
   /** A refusal can overtake the acknowledgements of earlier messages, so the batch waits for those. */
   #refused(batch: Batch, place: number, { kind, text }: Refusal): void {
-    if (kind === "busy" && batch.refused === null) this.#owner.window.halve();
+    if (kind === "busy" && batch.refused === null) this.#window.halve();
     if (place < (batch.refused?.place ?? batch.count + 1)) batch.refused = { place, text };
     this.abandon();
   }
@@ -445,12 +443,12 @@ export class Batches {
     this.#confirm(batch, count);
     if (batch.acknowledged < batch.count)
       return this.#fail(batch, `a stream has confirmed ${batch.acknowledged} of ${batch.count}`);
-    this.#batch = null;
+    this.#flights.batch = null;
     if (batch.isClosed && !batch.needsNewFlow) this.#chargeWait(batch);
   }
 
   #chargeWait({ endedAt, isClosed }: Batch): void {
-    this.#waits.charge(this.#owner.hub.now - endedAt, isClosed ? this.#obstacle : null);
+    this.#waits.charge(this.#hub.now - endedAt, isClosed ? this.#obstacle : null);
   }
 
   #fail(batch: Batch, cause: string, cost = 1): void {
@@ -458,15 +456,13 @@ export class Batches {
     this.#phase = "untried";
     this.#filter.clear();
     // A further failure then repeats little more than the stream has confirmed since this one.
-    if (batch.count > 1) this.#owner.window.restart();
+    if (batch.count > 1) this.#window.restart();
     if ((this.#lane.batchFailuresLeft -= cost) <= 0) this.#stop(cause);
   }
 
   #withdraw(batch: Batch): void {
-    this.#batch = null;
     this.#clearPlan();
-    this.lastRepeat = Math.max(this.lastRepeat, batch.last);
-    if (this.#flights.withdrawBatch(batch)) this.#owner.rewind(batch.first);
+    this.#buffer.withdrawBatch(batch);
   }
 
   #stop(cause: string): void {
@@ -475,6 +471,6 @@ export class Batches {
     this.#filter.clear();
     this.#lane.batchFailuresLeft = 1;
     this.problem = `batches have stopped on this link: ${cause}`;
-    this.#owner.hub.link.log("warn", `sends its backlog without batches: ${cause}`);
+    this.#hub.link.log("warn", `sends its backlog without batches: ${cause}`);
   }
 }

@@ -16,6 +16,7 @@ import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
 import { POLICIES } from "./policy.ts";
 import { DELAY_PER_BYTE, dueAt, MIN_DELAY, type RetrySchedules, type Schedule } from "./retry-schedules.ts";
+import type { SendBuffer } from "./send-buffer.ts";
 
 /** The wait of `DELAY_PER_BYTE` doubles up to this, so that the budget's few large retries cover a long time. */
 const MAX_DELAY_PER_BYTE: Millis = 20;
@@ -28,36 +29,25 @@ const SLOW_WIDENING = 1 / 4;
 const STORE_FAILED = 10077;
 const MAX_STEPS = 4096;
 
-export interface RetryOwner {
-  /** The messages below this sequence were sent or skipped. */
-  readonly cursor: number;
-  /** The first sequence at or after `from` that may belong to the lane. */
-  candidate(from: number): number;
-  isInFlight(seq: number): boolean;
-  release(hold: Hold): void;
-  /** A silence has turned out to be no mere delay. */
-  report(cause: Cause, record: SpoolRecord): void;
-}
-
 function delayOf({ refusal, since }: Cause, part: number, now: Millis): Millis {
   const { first, longest } = POLICIES[refusal.kind];
   return backoff(now - since, part, first || MIN_DELAY, longest);
 }
 
 export class Retries {
-  readonly #owner: RetryOwner;
+  readonly #buffer: SendBuffer;
   readonly #lane: Lane;
   readonly #hub: Hub;
   readonly #queue: SpoolQueue;
   readonly #record = new SpoolRecord();
   readonly #schedules: RetrySchedules;
 
-  constructor(owner: RetryOwner, lane: Lane, hub: Hub, queue: SpoolQueue, schedules: RetrySchedules) {
-    this.#owner = owner;
-    this.#lane = lane;
-    this.#hub = hub;
-    this.#queue = queue;
-    this.#schedules = schedules;
+  constructor(buffer: SendBuffer) {
+    this.#buffer = buffer;
+    this.#lane = buffer.lane;
+    this.#hub = buffer.hub;
+    this.#queue = buffer.spool.queue;
+    this.#schedules = buffer.schedules;
   }
 
   /** Takes the steps that are due. Returns the holds whose `tried` messages are to be sent now. */
@@ -98,7 +88,7 @@ export class Retries {
       schedule.silence.retried(due[0] ?? null, facts?.hasLeader === true, now);
     // The answer to a probe comes the same way as acknowledgements, so those are not merely late.
     if (cause.report === "" && (bytes > 0 || facts !== null))
-      this.#owner.report(cause, this.#record);
+      this.#buffer.report(cause, this.#record);
     schedule.at = this.#nextStepAt(oldest, facts !== null, bytes > 0) ?? schedule.at;
     for (const hold of holds) this.#rotate(hold, schedule, due.includes(hold), facts !== null);
     return due;
@@ -198,19 +188,20 @@ export class Retries {
   #oldestOf(hold: Hold): number[] {
     const record = this.#record;
     const { holds } = this.#lane;
-    const { cursor } = this.#owner;
+    const { flights } = this.#buffer;
+    const cursor = this.#buffer.cursor.first;
     if (hold.first >= cursor) return [];
     const count = Math.min(Math.floor(hold.width), MAX_RETRIED);
     const end = typeof hold.key === "number" ? hold.key + 1 : cursor;
     const found: number[] = [];
     for (let steps = 0, from = hold.first; found.length < count; steps++) {
-      if (!this.#queue.next(this.#owner.candidate(from), record) || record.seq >= end) {
-        if (found.length === 0) this.#owner.release(hold);
+      if (!this.#queue.next(this.#buffer.candidate(from), record) || record.seq >= end) {
+        if (found.length === 0) this.#buffer.release(hold);
         break;
       }
       from = record.seq + 1;
       if (holds.of(record) === hold) {
-        if (this.#owner.isInFlight(record.seq)) break;
+        if (flights.inTurn.has(record.seq) || flights.isAhead(record.seq)) break;
         found.push(record.seq);
       } else if (found.length === 0) hold.first = from;
       if (steps < MAX_STEPS) continue;

@@ -5,7 +5,7 @@
 import { hasWildcard, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Peer, Verdict } from "./peer.ts";
-import type { SenderOwner } from "./sender.ts";
+import type { SenderOwner } from "./send-buffer.ts";
 
 const MAX_STEPS = 4096;
 const MAX_SUBJECTS = 10_000;
