@@ -11,6 +11,11 @@ import {
 } from "../../dist/src/core/contract/link-state.js";
 import { ADVANCED_LIMITS, LIMITS } from "../../dist/src/core/contract/limits.js";
 import { REMOTE_STATES } from "../../dist/src/core/contract/remote-states.js";
+import {
+  MESSAGE_EVENTS,
+  MESSAGE_PLACES,
+  MESSAGE_STATES,
+} from "../../dist/src/spool/sending/message-states.js";
 import { SOCKET_LIFE } from "../../dist/src/transports/node/tcp/socket-wire.js";
 import { optionsInput } from "./options-input.mjs";
 import { withSpareUpdater } from "../package/updater-files.mjs";
@@ -309,7 +314,14 @@ const transportPhases = Object.entries(TRANSPORT_PHASES).map(([phase, text]) => 
   text,
 ]);
 
-const lifecycle = `# Life cycles of links, remotes and sockets
+const messageStates = Object.entries(MESSAGE_PLACES).map(([state, { collection, meaning }]) => [
+  code(state),
+  code(collection),
+  meaning,
+]);
+const messageEvents = Object.entries(MESSAGE_EVENTS).map(([event, text]) => [code(event), text]);
+
+const lifecycle = `# Life cycles of links, remotes, sockets and spooled messages
 
 Generated from the transition tables by \`npm run docs\`; do not edit. An event that a link's phase does not list is a
 bug: it closes that connection, and the log says where.
@@ -346,6 +358,17 @@ ${drawing(REMOTE_STATES)}
 Who reads from it (\`src/transports/node/tcp/socket-wire.ts\`).
 
 ${drawing(SOCKET_LIFE)}
+
+## A spooled message
+
+The state of a message follows from the collections of its lane's \`SendBuffer\` (\`src/spool/sending/send-buffer.ts\`).
+After a restart, every stored message is \`queued\`.
+
+${table(["state", "collection", "meaning"], messageStates)}
+
+${drawing(MESSAGE_STATES)}
+
+${table(["event", "meaning"], messageEvents)}
 `;
 
 /** @param {number} value @param {string} unit */

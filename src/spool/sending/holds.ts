@@ -15,6 +15,9 @@ const MAX_CAUSES = 64;
 /** A subject, or the sequence of one message. */
 export type Key = Latin1 | number;
 
+/** What a hold knows a message by. */
+export type Named = Pick<SpoolRecord, "seq" | "subject">;
+
 export interface Hold {
   readonly key: Key;
   readonly cause: Cause;
@@ -72,10 +75,15 @@ export class Holds {
   }
 
   /** HOT PATH. The hold that keeps a message from being sent. */
-  of(record: SpoolRecord): Hold | undefined {
+  of(record: Named): Hold | undefined {
     if (this.#holds.size === 0) return undefined;
     const hold = this.#holds.get(record.seq) ?? this.#ofSubject(record);
     return hold !== undefined && record.seq > hold.last && isOpen(hold) ? undefined : hold;
+  }
+
+  /** Whether the end of a hold will also queue this message, which may not have fitted into the table. */
+  hasUnlisted(seq: number): boolean {
+    return seq >= this.#firstUnlisted && !this.isEmpty;
   }
 
   /** `isRetry` says that the refusal is newer than the cause of an existing hold. */
@@ -115,7 +123,7 @@ export class Holds {
     return first;
   }
 
-  #ofSubject(record: SpoolRecord): Hold | undefined {
+  #ofSubject(record: Named): Hold | undefined {
     return this.#bytes.subjects > 0 ? this.#holds.get(record.subject) : undefined;
   }
 

@@ -4,6 +4,7 @@
  */
 import { hasWildcard, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { SpoolRecord } from "../record.ts";
+import type { Named } from "./holds.ts";
 import type { Peer, Verdict } from "./peer.ts";
 import type { SenderOwner } from "./send-buffer.ts";
 
@@ -47,6 +48,11 @@ export class Skipped {
 
   get needsPong(): boolean {
     return this.#unneeded.length > 0;
+  }
+
+  /** Whether a subscription to its subject would move the cursor back to this message. */
+  has({ seq, subject }: Named): boolean {
+    return seq >= Math.min(this.#first.get(subject) ?? Infinity, this.#firstUnlisted);
   }
 
   add({ seq, subject }: SpoolRecord, verdict: Verdict, now: Millis): void {

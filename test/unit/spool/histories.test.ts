@@ -1,11 +1,12 @@
 /**
  * Random histories of publishes, cuts, stalls, crashes, reloads, and faults of the hub, the disk and the
- * clock.
+ * clock. Each move of a message must be in `MESSAGE_STATES`.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { slowTest } from "../../support/slow.ts";
 import { accounted } from "../../support/spool-books.ts";
 import { Harness } from "./harness.ts";
+import { MoveWatcher } from "./move-watcher.ts";
 import { type Arrival, FULL, idOf, SimulatedHub } from "./simulated-hub.ts";
 import { seedsOf } from "../../support/seeds.ts";
 
@@ -18,6 +19,7 @@ const numberOf = (body: string): number => Number.parseInt(body, 10);
 class History {
   readonly h: Harness;
   readonly hub: SimulatedHub;
+  readonly moves: MoveWatcher;
   readonly isAlways: boolean;
   /** The hub wants everything all the time and has no stream, so the order holds across subjects. */
   readonly isSimple: boolean;
@@ -44,7 +46,8 @@ class History {
   /** How far the date is behind. */
   lag = 0;
 
-  constructor(seed: number, batch: boolean) {
+  constructor(seed: number, batch: boolean, moves: MoveWatcher) {
+    this.moves = moves;
     this.isAlways = seed % 2 === 0;
     this.isSimple = seed % 9 === 0;
     this.hasBadSectors = seed % 11 < 3;
@@ -62,6 +65,7 @@ class History {
       { sync: this.isAlways ? "always" : 50, confirm, latest, prefix, batch, ...limits },
       seed,
     );
+    moves.open(this.h.spool, false);
     this.h.disk.writeDelay = seed % 7 < 3 ? 3 : 0;
     this.h.disk.readDelay = seed % 7 > 4 ? 2 : 0;
     this.h.disk.syncDelay = 4;
@@ -117,6 +121,7 @@ class History {
   }
 
   checkInvariants(): void {
+    this.moves.check();
     const { flying, state, queue } = this.h.spool;
     equal(new Set(flying).size, flying.length, "no message is in flight twice");
     if (this.hasBadSectors) return;
@@ -141,7 +146,9 @@ class History {
       this.taken++;
       if (!this.h.publish(this.local(subject), `${number} ${"x".repeat(this.below(60))}`, header))
         continue;
-      this.unflushed.push({ number, seq: this.h.spool.queue.log.lastSeq });
+      const seq = this.h.spool.queue.log.lastSeq;
+      this.unflushed.push({ number, seq });
+      this.moves.add(seq, this.local(subject));
     }
   }
 
@@ -220,6 +227,7 @@ class History {
     this.unflushed = [];
     if (how === "powerOff") for (const { number } of this.unsynced) this.promised.delete(number);
     this.h.restart(how, downFor);
+    this.moves.open(this.h.spool, true);
     this.taken = accounted(this.h.spool.state);
   }
 
@@ -292,11 +300,14 @@ for (const batch of [false, true])
       let batched = 0;
       let delivered = 0;
       const seeds = seedsOf(100);
+      const moves = new MoveWatcher();
       for (const seed of seeds) {
-        const history = new History(seed, batch);
+        const history = new History(seed, batch, moves);
         try {
-          for (let step = 0; step < STEPS; step++) history.step();
-          history.finish();
+          moves.during(() => {
+            for (let step = 0; step < STEPS; step++) history.step();
+            history.finish();
+          });
           history.checkStoredOrder();
         } catch (cause) {
           throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
@@ -307,7 +318,7 @@ for (const batch of [false, true])
       ok(delivered > seeds.length);
       if (seeds.length >= 100) equal(batched > seeds.length, batch);
       t.diagnostic(
-        `${seeds.length} histories delivered ${delivered} messages, ${batched} in batches`,
+        `${seeds.length} histories delivered ${delivered} messages, ${batched} in batches, with ${moves.seen.size} kinds of moves`,
       );
     },
   );
