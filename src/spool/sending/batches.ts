@@ -226,8 +226,7 @@ export class Batches {
     const refusal = typeof outcome === "string" ? null : outcome;
     if (refusal?.code === DISABLED) this.#stop(`${refusal.text}. Give the stream --allow-fast`);
     else if (this.#phase === "probing") {
-      if (!this.#probed(batch, answer, refusal))
-        this.#hub.answer(id, false, bytes, start, end);
+      if (!this.#probed(batch, answer, refusal)) this.#hub.answer(id, false, bytes, start, end);
     } else if (refusal !== null) this.#refused(batch, place, refusal);
     else if (count === undefined) this.#stop(NO_BATCHES);
     else this.#finished(batch, count);
@@ -364,13 +363,20 @@ export class Batches {
   }
 
   #probe({ seq, size }: SpoolRecord, key: number, end: number): Batch | null {
-    const isShort = seq > this.#buffer.lastInFailedBatch && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
+    const isShort =
+      seq > this.#buffer.lastInFailedBatch && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
     if (isShort || seq <= this.#lastTaken) return null;
     this.#phase = "probing";
     this.#clearPlan();
     this.#lastProbe = seq;
     this.#filter.watch(seq, size, key, true);
-    const batch = (this.#flights.batch = new Batch(seq, 1, seq, this.#peer.position, this.#hub.now));
+    const batch = (this.#flights.batch = new Batch(
+      seq,
+      1,
+      seq,
+      this.#peer.position,
+      this.#hub.now,
+    ));
     batch.count = 1;
     batch.isClosed = true;
     return batch;

@@ -18,16 +18,20 @@ export type MessageState =
 export const MESSAGE_EVENTS = {
   send: "The sender passes the message to the link.",
   skip: "The cursor passes a message that the peer does not want, or cannot take.",
-  rewind: "The peer has subscribed, or the link or a setting has changed, so the cursor moves back.",
+  rewind:
+    "The peer has subscribed, or the link or a setting has changed, so the cursor moves back.",
   hold: "Another message on its subject has failed, or its stream is full again.",
   retry: "The sender sends the oldest message of a hold again.",
   release: "A retry was accepted, the cause of the hold has ended, or a silent link is lost.",
   uncover: "The hold ends, but the message was skipped before it began.",
   acknowledge: "A stream has stored the message.",
-  confirm: "The spool removes and counts a message that a stream, a receipt or a PONG has confirmed.",
+  confirm:
+    "The spool removes and counts a message that a stream, a receipt or a PONG has confirmed.",
   fail: "A stream refuses the message, or does not answer in time.",
-  withdraw: "The flight ends without a hold, as when the link is lost or the message's batch has failed.",
-  remove: "A limit, a newer `latest` value, a filter, a purge or a damaged file removes the message.",
+  withdraw:
+    "The flight ends without a hold, as when the link is lost or the message's batch has failed.",
+  remove:
+    "A limit, a newer `latest` value, a filter, a purge or a damaged file removes the message.",
 } as const;
 
 export type MessageEvent = keyof typeof MESSAGE_EVENTS;
@@ -73,11 +77,13 @@ export const MESSAGE_PLACES: Readonly<
   inFlight: { collection: "Flights", meaning: "The message awaits its confirmation." },
   acknowledged: {
     collection: "Flights",
-    meaning: "The message has its acknowledgement, and waits for the ones that were sent before it.",
+    meaning:
+      "The message has its acknowledgement, and waits for the ones that were sent before it.",
   },
   removedInFlight: {
     collection: "Flights",
-    meaning: "The message is no longer stored, but may still arrive. Its outcome decides how it is counted.",
+    meaning:
+      "The message is no longer stored, but may still arrive. Its outcome decides how it is counted.",
   },
   gone: { collection: "", meaning: "The message has left the spool, and was counted once." },
 };

@@ -15,7 +15,13 @@ import { SpoolRecord } from "../record.ts";
 import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
 import { POLICIES } from "./policy.ts";
-import { DELAY_PER_BYTE, dueAt, MIN_DELAY, type RetrySchedules, type Schedule } from "./retry-schedules.ts";
+import {
+  DELAY_PER_BYTE,
+  dueAt,
+  MIN_DELAY,
+  type RetrySchedules,
+  type Schedule,
+} from "./retry-schedules.ts";
 import type { SendBuffer } from "./send-buffer.ts";
 
 /** The wait of `DELAY_PER_BYTE` doubles up to this, so that the budget's few large retries cover a long time. */

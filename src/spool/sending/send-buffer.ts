@@ -328,13 +328,11 @@ export class SendBuffer {
     if (!this.spool.queue.read(seq, record)) return this.#rewind(seq);
     const confirmation = refusal === null ? hub.decide(record) : BY_ACK;
     if (confirmation === BY_PONG) return this.#confirm(seq, false);
-    const cause = refusal ?? (confirmation === BY_ACK ? hub.silenceOn(record.subject) : NO_DECISION);
+    const cause =
+      refusal ?? (confirmation === BY_ACK ? hub.silenceOn(record.subject) : NO_DECISION);
     const isRepeat = isRetry || this.cursor.releasedOf(record) !== undefined;
     if (isRepeat && POLICIES[cause.kind].budgeted) hub.budget.wasted(record.size);
-    if (
-      cause.kind === "busy" &&
-      this.lane.holds.where(({ key }) => key === cause.key).length === 0
-    )
+    if (cause.kind === "busy" && this.lane.holds.where(({ key }) => key === cause.key).length === 0)
       this.flights.window.halve();
     this.#hold(record, cause, isRetry);
   }
