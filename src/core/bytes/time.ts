@@ -1,7 +1,8 @@
-/** Formats times and durations as NATS does, without using the platform's `Date`. */
+/** Formats times and durations as NATS does. */
 import type { Millis, WallTime } from "../contract/contract.ts";
 
-const SECONDS_A_DAY = 86_400;
+/** The range of a `Date`. A JWT can name a time beyond it. */
+const MAX_DATE = 8.64e15;
 
 /** Marks a number of milliseconds since 1970 as a `WallTime`. */
 export function wallTime(milliseconds: number): WallTime {
@@ -20,36 +21,13 @@ export function rfc3339(at: WallTime): string {
   if (fraction === 0) return `${last.text}Z`;
   let width = 6;
   for (; fraction % 10 === 0; width--) fraction /= 10;
-  return `${last.text}.${digits(fraction, width)}Z`;
+  return `${last.text}.${String(fraction).padStart(width, "0")}Z`;
 }
 
 function wholeSecond(second: number): string {
-  const days = Math.floor(second / SECONDS_A_DAY);
-  const rest = second - days * SECONDS_A_DAY;
-  const { year, month, day } = civil(days);
-  const date = `${digits(year, 4)}-${digits(month, 2)}-${digits(day, 2)}`;
-  const time = [Math.floor(rest / 3600), Math.floor(rest / 60) % 60, rest % 60];
-  return `${date}T${time.map((part) => digits(part, 2)).join(":")}`;
-}
-
-function digits(n: number, width: number): string {
-  return String(n).padStart(width, "0");
-}
-
-/** The Gregorian date of a day counted from 1970-01-01, with years taken to begin in March. */
-function civil(days: number): { year: number; month: number; day: number } {
-  const shifted = days + 719_468;
-  const era = Math.floor(shifted / 146_097);
-  const dayOfEra = shifted - era * 146_097;
-  const leaps =
-    Math.floor(dayOfEra / 1460) - Math.floor(dayOfEra / 36_524) + Math.floor(dayOfEra / 146_096);
-  const yearOfEra = Math.floor((dayOfEra - leaps) / 365);
-  const dayOfYear =
-    dayOfEra - (365 * yearOfEra + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100));
-  const marchMonth = Math.floor((5 * dayOfYear + 2) / 153);
-  const day = dayOfYear - Math.floor((153 * marchMonth + 2) / 5) + 1;
-  const month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9;
-  return { year: yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month, day };
+  const time = Math.max(-MAX_DATE, Math.min(second * 1000 || 0, MAX_DATE));
+  // oxlint-disable-next-line no-restricted-globals -- With an argument, it reads no clock.
+  return new Date(time).toISOString().replace(/^\+0?/, "").slice(0, -".000Z".length);
 }
 
 /** A duration to the nanosecond, as Go prints it: `1h30m0s`, `250ms`, `918.16µs`, `0s`. */

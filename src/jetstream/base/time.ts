@@ -10,21 +10,16 @@ export interface Timestamp {
 export const ZERO_TIME = "0001-01-01T00:00:00Z";
 
 const RFC_3339 =
-  /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(Z|([+-])(\d\d):(\d\d))$/;
+  /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:[.,](\d+))?(Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)$/;
 
 /** Null if the text is not an RFC 3339 time. */
 export function parseTime(text: string): Timestamp | null {
-  const match = RFC_3339.exec(text);
-  if (match === null) return null;
-  const part = (index: number): number => Number(match[index] ?? 0);
-  const [year, month, day] = [part(1), part(2), part(3)];
-  if (month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month)) return null;
-  if (part(4) > 23 || part(5) > 59 || part(6) > 59 || part(10) > 23 || part(11) > 59) return null;
-  const offset = (match[9] === "-" ? -60 : 60) * (part(10) * 60 + part(11));
-  const clock = part(4) * 3600 + part(5) * 60 + part(6);
-  const seconds = daysSinceEpoch(year, month, day) * 86_400 + clock - offset;
-  const nanos = Number((match[7] ?? "").slice(0, 9).padEnd(9, "0"));
-  return { time: wallTime(seconds * 1000 + Math.floor(nanos / 1e6)), nanos: nanos % 1e6 };
+  const [, second, digits = "", zone] = RFC_3339.exec(text) ?? [];
+  // `Date` would read February 30 or 24:00 as a time of a later day.
+  if (second === undefined || new Date(`${second}Z`).toJSON() !== `${second}.000Z`) return null;
+  const nanos = Number(digits.slice(0, 9).padEnd(9, "0"));
+  const time = wallTime(Date.parse(second + zone) + Math.floor(nanos / 1e6));
+  return { time, nanos: nanos % 1e6 };
 }
 
 /** The time as Go prints it after reading it: same zone, no trailing zeros. Null if invalid. */
@@ -64,17 +59,4 @@ export function nanosInSecond({ time, nanos }: Timestamp): number {
 
 function fraction(nanos: number): string {
   return nanos === 0 ? "" : `.${String(nanos).padStart(9, "0").replace(/0+$/, "")}`;
-}
-
-function daysInMonth(year: number, month: number): number {
-  if (month !== 2) return month === 4 || month === 6 || month === 9 || month === 11 ? 30 : 31;
-  return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
-}
-
-/** Counts years from March, so that a leap day is the last day of its year. */
-function daysSinceEpoch(year: number, month: number, day: number): number {
-  const years = month <= 2 ? year - 1 : year;
-  const dayOfYear = Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day - 1;
-  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
-  return years * 365 + leapDays + dayOfYear - 719_468;
 }
