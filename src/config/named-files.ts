@@ -33,7 +33,7 @@ export function rewritePaths(
   file: string,
   change: (named: NamedPath) => string,
 ): string {
-  let text = host.readFile(file).replace(/^\uFEFF/, "");
+  let text = host.readFile(file);
   const entries = parseText(host, text, file, () => true);
   const root: ConfigNode = { ...nodeFromPlain({}, ""), value: { kind: "map", entries } };
   const paths = new Map<ConfigValue, string>();

@@ -29,14 +29,15 @@ export function includePaths(platform: PlatformPath): Pick<ConfigHost, "join" | 
   return { join: (a, b) => platform.join(a, b), dirname: (file) => platform.dirname(file) };
 }
 
-/** Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell's `>` writes. */
+/**
+ * Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell's `>` writes. It drops
+ * the mark, and leaves malformed UTF-8 for `hasBrokenBytes` to find.
+ */
 export function textOfFile(bytes: Buffer): string {
-  const mark = bytes.length >= 2 && bytes.length % 2 === 0 ? bytes.readUInt16BE() : 0;
-  if (mark === 0xfffe) return bytes.toString("utf16le", 2);
-  if (mark === 0xfeff) return bytes.swap16().toString("utf16le", 2);
-  const text = bytes.toString("utf8");
-  // U+FFFD may mean invalid UTF-8 or be in the file itself, so decode the bytes exactly.
-  return text.includes("\uFFFD") ? textOfBytes(bytes) : text;
+  const mark = bytes.length % 2 === 0 ? bytes.toString("hex", 0, 2) : "";
+  if (mark === "fffe") return bytes.toString("utf16le", 2);
+  if (mark === "feff") return Buffer.from(bytes).swap16().toString("utf16le", 2);
+  return textOfBytes(bytes).replace(/^\uFEFF/, "");
 }
 
 const HOST: ConfigHost = {

@@ -58,4 +58,5 @@ export function textOfBytes(bytes: Uint8Array): string {
   return decodeUtf8(latin1(bytes, 0, bytes.length), BROKEN);
 }
 
-export const hasBrokenBytes = (text: string): boolean => text.includes(BROKEN);
+/** The flag `u` keeps it from matching the second half of a character such as U+1F400. */
+export const hasBrokenBytes = (text: string): boolean => /\uDC00/u.test(text);

@@ -48,9 +48,7 @@ export function ensureConfigKey(path: string): ConfigKey {
 /** Reads UTF-8 or UTF-16, and drops a byte order mark. */
 export function readChangeFile(path: string): string {
   checkChangeSize(statSync(path, { throwIfNoEntry: false })?.size ?? 0);
-  return nodeHost()
-    .readFile(path)
-    .replace(/^\uFEFF/, "");
+  return nodeHost().readFile(path);
 }
 
 /** Returns the payload of a `frond.config` request. Equal input gives equal output. */

@@ -1,13 +1,13 @@
 /** Parses a list of names, as editors and spreadsheets save it. `--names` and a fleet's groups share it. */
-import { isUtf8 } from "node:buffer";
+import { hasBrokenBytes } from "../../../config/index.ts";
+import { textOfFile } from "../../../platform/host.ts";
 import { printable } from "../../../core/index.ts";
 import { SetupError } from "../errors.ts";
 
 function decode(bytes: Buffer, path: string): string {
-  const mark = bytes.length % 2 === 0 ? bytes.toString("hex", 0, 2) : "";
-  if (mark === "fffe" || mark === "feff")
-    return (mark === "feff" ? bytes.swap16() : bytes).toString("utf16le");
-  if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString();
+  const text = textOfFile(bytes);
+  // UTF-16 without a byte order mark has zero bytes.
+  if (!hasBrokenBytes(text) && !text.includes("\0")) return text;
   throw new SetupError(
     printable(
       `${path} is not text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8`,
@@ -15,7 +15,6 @@ function decode(bytes: Buffer, path: string): string {
   );
 }
 
-/** `trim` also removes a byte order mark. */
 export const linesOf = (text: string): string[] =>
   text.split(/\r\n?|\n/).map((line) => line.trim());
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { loadConfig } from "../../../../src/config/index.ts";
-import { nodeHost } from "../../../../src/platform/host.ts";
+import { hasBrokenBytes, loadConfig } from "../../../../src/config/index.ts";
+import { nodeHost, textOfFile } from "../../../../src/platform/host.ts";
 
 const ENCODINGS = {
   "UTF-8": (text: string) => Buffer.from(text),
@@ -23,3 +23,13 @@ for (const [name, encode] of Object.entries(ENCODINGS)) {
     assert.deepEqual({ port, serverName }, { port: 4333, serverName: "küche" });
   });
 }
+
+test("a file's text has no byte order mark, and decoding leaves its bytes as they are", () => {
+  for (const encode of Object.values(ENCODINGS)) {
+    const bytes = encode("\uFEFFrat: \u{1F400}");
+    assert.equal(textOfFile(bytes), "rat: \u{1F400}");
+    assert.deepEqual(bytes, encode("\uFEFFrat: \u{1F400}"));
+    assert.equal(hasBrokenBytes(textOfFile(bytes)), false);
+  }
+  assert.equal(hasBrokenBytes(textOfFile(Buffer.from("t\xFCr", "latin1"))), true);
+});
