@@ -1,5 +1,6 @@
 /** Formats numbers, sizes and times for the page. */
-import { sizeText } from "../monitoring/dashboard/sizes.ts";
+import { sizeText } from "../core/bytes/size.ts";
+import { counted } from "../core/bytes/words.ts";
 import type { SpoolSize, TopologyNode } from "../monitoring/dashboard/views.ts";
 
 export { roughDuration as duration } from "../monitoring/link-status.ts";
@@ -20,8 +21,7 @@ const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignific
 
 export const count = (value: number): string => WHOLE.format(value);
 
-export const plural = (value: number, noun: string): string =>
-  `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+export const plural = (value: number, noun: string): string => counted(value, noun, count);
 
 export const rate = (value: number): string => SHORT.format(value < 10 ? value : Math.round(value));
 

@@ -2,6 +2,7 @@
  * The health of a leaf link, computed from its `/linkz` entry. `frond links`, the dashboard, the
  * library and a device's status all show this result. Its texts can contain what a peer sent.
  */
+import { commas, counted } from "../core/index.ts";
 import { parseDuration } from "../core/bytes/duration.ts";
 import type { LinkError } from "./link-errors.ts";
 import {
@@ -77,8 +78,7 @@ const LOSS_TEXTS: ReadonlyMap<string, string> = new Map([
   ["damaged", "damaged on disk"],
 ]);
 
-const counted = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ",");
-const messages = (count: number): string => `${counted(count)} message${count === 1 ? "" : "s"}`;
+const messages = (count: number): string => counted(count, "message");
 
 function millis(duration: string | undefined): number | null {
   const value = parseDuration(duration ?? "");
@@ -141,7 +141,7 @@ export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
 
 /** "5,069 older than max_age, 2 damaged on disk". */
 export const lossCauses = ({ losses }: Pick<SpoolHealth, "losses">): string =>
-  losses.map(({ count, text }) => `${counted(count)} ${text}`).join(", ");
+  losses.map(({ count, text }) => `${commas(count)} ${text}`).join(", ");
 
 function lossText({ lost, losses }: Pick<SpoolHealth, "lost" | "losses">): string {
   const verb = losses.some(({ cause }) => cause === "damaged") ? "lost" : "discarded";
@@ -194,7 +194,7 @@ export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): Lin
     dropped > 0 && `The link has dropped ${messages(dropped)}`,
     unconfirmed > 0 &&
       `${messages(unconfirmed)} may be lost, because a connection ended before the hub's confirmation`,
-    commands > 0 && `The device has discarded ${counted(commands)} of its commands`,
+    commands > 0 && `The device has discarded ${commas(commands)} of its commands`,
   ];
   return {
     level:

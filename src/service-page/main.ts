@@ -1,4 +1,5 @@
 /** The script of the account service's page. `src/service/http/page.ts` has the markup. */
+import { decimalBytes } from "../core/bytes/size.ts";
 import {
   type Account,
   OPERATOR_URL,
@@ -23,13 +24,6 @@ const STATES: Readonly<Record<string, string>> = {
 };
 
 const capitalised = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
-
-function bytes(count: number): string {
-  const units = ["B", "kB", "MB", "GB", "TB"];
-  let unit = 0;
-  while (count >= 1000 ** (unit + 1) && unit < units.length - 1) unit++;
-  return `${Number((count / 1000 ** unit).toFixed(1))} ${units[unit]}`;
-}
 
 function limit(value: number, show: (value: number) => string = String): string {
   if (value < 0) return "unlimited";
@@ -68,8 +62,8 @@ function planItem({ name, price, limits, ...plan }: Plan): HTMLElement {
     ["Connections", limit(limits.conn)],
     ["Leaf nodes", limit(limits.leaf)],
     ["Subscriptions", limit(limits.subs)],
-    ["Data a month", limit(limits.data, bytes)],
-    ["Largest message", limit(limits.payload, bytes)],
+    ["Data a month", limit(limits.data, decimalBytes)],
+    ["Largest message", limit(limits.payload, decimalBytes)],
   ]);
   const item = make("li", make("h3", name), paragraph("price", price), allowed);
   const notes = [];
@@ -111,14 +105,14 @@ async function showService(operator: Promise<string>): Promise<void> {
 }
 
 function showAccount({ pending, reason, ...account }: Account, usage: Usage): void {
-  const ofLimit = usage.limit < 0 ? "" : ` of ${bytes(usage.limit)}`;
+  const ofLimit = usage.limit < 0 ? "" : ` of ${decimalBytes(usage.limit)}`;
   const rows: [string, string][] = [
     ["Plan", account.plan],
     ["State", STATES[account.state] ?? account.state],
     ["Connections now", String(usage.connections)],
     ["Leaf nodes now", String(usage.leafnodes)],
     [`Messages in ${usage.month}`, usage.messages.toLocaleString("en")],
-    [`Data in ${usage.month}`, bytes(usage.bytes) + ofLimit],
+    [`Data in ${usage.month}`, decimalBytes(usage.bytes) + ofLimit],
   ];
   if (pending)
     rows.splice(1, 0, ["Next plan", `${pending.plan}, once ${pending.email} is confirmed`]);

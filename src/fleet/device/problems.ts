@@ -1,5 +1,5 @@
 /** Finds the lasting faults of a device's link, queue and programs, and logs each when it begins. */
-import { goQuote, type Millis } from "../../core/index.ts";
+import { counted, goQuote, type Millis } from "../../core/index.ts";
 import { ACK_WAIT } from "../contract/names.ts";
 import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
 import type { Dispatcher } from "./dispatcher.ts";
@@ -116,7 +116,7 @@ export class Problems {
     for (const text of texts) if (!logged.texts.includes(text)) warn(text);
     for (const [i, [what, , why]] of DISCARDS.entries()) {
       const count = (discards[i] ?? 0) - (logged.discards[i] ?? 0);
-      if (count > 0) warn(`has discarded ${count} ${what}${count === 1 ? "" : "s"}${why}`);
+      if (count > 0) warn(`has discarded ${counted(count, what, String)}${why}`);
     }
     this.#logged = { texts, discards };
   }

@@ -6,7 +6,7 @@
  * 3. After an exception in a start, it stops that stream without writing, and repeats both steps for it
  *    without the saved index. After another exception, the stream is offline.
  */
-import { finish, formatDuration, messageOf, type Millis, stackOf } from "../../core/index.ts";
+import { commas, finish, formatDuration, messageOf, type Millis, stackOf } from "../../core/index.ts";
 import { isUntried } from "../../storage/index.ts";
 import { recoverConsumers } from "../consumer/index.ts";
 import { attachSourcing } from "../sourcing/index.ts";
@@ -77,7 +77,7 @@ export class StreamRecovery {
     const { clock, label } = stream;
     const time = store.lastTime()?.time ?? -Infinity;
     this.#downtime = Math.min(this.#downtime, clock.date() - clock.dateOf(store.lastSeq, time));
-    const count = String(store.messages).replaceAll(/\B(?=(?:\d{3})+$)/g, ",");
+    const count = commas(store.messages);
     const took = formatDuration(Math.round(host.now() - began));
     host.log("notice", `  Restored ${count} messages for stream '${label}' in ${took}`);
     return stream;

@@ -3,7 +3,7 @@
  * date may be wrong. With `frond.expiry_delay`, the stored messages do not expire for a while, and get
  * their ages back if the date is corrected meanwhile. A note carries that state across a restart.
  */
-import { formatDuration, type Millis, rfc3339 } from "../../core/index.ts";
+import { counted, formatDuration, type Millis, rfc3339 } from "../../core/index.ts";
 import type { Timer } from "../base/host.ts";
 import type { StreamContext } from "./context.ts";
 
@@ -77,7 +77,7 @@ export class LateStart {
   }
 
   logExpiry(count: number): void {
-    if (count > 0) this.#warn(`has deleted ${count} expired message${count === 1 ? "" : "s"}`);
+    if (count > 0) this.#warn(`has deleted ${counted(count, "expired message", String)}`);
   }
 
   stop(): void {

@@ -1,5 +1,5 @@
 /** Turns a `/linkz` report, of this server or another, into one sample per link of any kind. */
-import { each, gather, parseDuration, type Task } from "../../core/index.ts";
+import { each, gather, parseDuration, sizeText, type Task } from "../../core/index.ts";
 import {
   absentLeafText,
   linkHealth,
@@ -18,7 +18,6 @@ import {
 } from "../link-status.ts";
 import { type DeviceEntry, deviceStatus } from "../roster/device-status.ts";
 import { linkKey, remoteKey } from "./background-samples.ts";
-import { sizeText } from "./sizes.ts";
 import type { Flow, LinkKind, LinkRow } from "./views.ts";
 
 const TOP_SUBJECTS = 5;

@@ -1,5 +1,5 @@
 /** Reads the consumers that stand for devices, and says which commands each gets and has taken. */
-import { messageOf, Sublist, utf8ToLatin1 } from "../../core/index.ts";
+import { commas, messageOf, Sublist, utf8ToLatin1 } from "../../core/index.ts";
 import { COMMANDS_STREAM, deliverSubject } from "../../fleet/contract/names.ts";
 import {
   CODES,
@@ -13,7 +13,7 @@ import {
 import { membersOf } from "./health/member-problems.ts";
 import type { Omissions } from "./health/stream-list.ts";
 import { commandSubjects } from "./subjects.ts";
-import { commas, someOf } from "./words.ts";
+import { someOf } from "./words.ts";
 
 const PAGE_SIZE = 256;
 const MAX_CACHED_SUBJECTS = 50_000;

@@ -1,6 +1,6 @@
 /** Reads a fleet from its hub: the consumers say who exists and is online, and the statuses the rest. */
 import { deviceNameFault } from "../../config/index.ts";
-import { messageOf } from "../../core/index.ts";
+import { commas, messageOf } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import type { StreamFleet } from "../../fleet/contract/rows.ts";
 import { NANOS } from "../../fleet/contract/settings.ts";
@@ -12,7 +12,6 @@ import { hubProblems } from "./health/hub-problems.ts";
 import { checkQuorum } from "./health/member-problems.ts";
 import { listStreams } from "./health/stream-list.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
-import { commas } from "./words.ts";
 
 const PARALLEL_STATUSES = 1024;
 

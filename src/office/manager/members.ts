@@ -1,6 +1,6 @@
 /** Creates and deletes the consumers that stand for devices. */
 import { deviceNameFault } from "../../config/index.ts";
-import { messageOf, printable } from "../../core/index.ts";
+import { counted, messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../../fleet/contract/names.ts";
 import { OFFLINE_REMEDY } from "../../fleet/contract/problems.ts";
 import { consumerSettings, MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
@@ -20,7 +20,7 @@ import { cancelAllOf } from "./requests/cancel.ts";
 import { lastTaken } from "./resume.ts";
 import { commandSubjects, ownSubjects } from "./subjects.ts";
 import { type ConsumerInfo, hasExpectedConfig, readConsumers } from "./consumers.ts";
-import { counted, someOf } from "./words.ts";
+import { someOf } from "./words.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
 const MAX_REPLICATED = 1000;

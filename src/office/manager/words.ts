@@ -1,12 +1,7 @@
-/** Counts and lists of names, for the manager's messages. */
-import { printable } from "../../core/index.ts";
+/** Shares and lists of names, for the manager's messages. */
+import { commas, printable } from "../../core/index.ts";
 
 const MAX_NAMED = 5;
-
-export const commas = (count: number): string => count.toLocaleString("en");
-
-export const counted = (count: number, noun: string): string =>
-  `${commas(count)} ${noun}${count === 1 ? "" : "s"}`;
 
 export const percent = (share: number): string => `${Math.floor(100 * share)} %`;
 

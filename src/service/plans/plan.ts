@@ -1,4 +1,5 @@
 /** A plan is a set of limits for an account's token, with the texts that describe it to users. */
+import { counted, decimalBytes } from "../../core/index.ts";
 
 /** The numeric fields of an account token's `limits`. -1 means unlimited. */
 export const LIMIT_NUMBERS = [
@@ -106,21 +107,18 @@ export const DEFAULT_PLANS: readonly Plan[] = [
   },
 ];
 
-export const counted = (count: number, one: string): string =>
-  `${count} ${one}${count === 1 ? "" : "s"}`;
-
 /** One sentence of what a plan allows, for people. */
 export function describePlan({ limits }: Pick<Plan, "limits">): string {
   const count = (name: string, one: string): string => {
     const value = Number(limits[name]);
     if (value < 0) return `unlimited ${one}s`;
-    return value === 0 ? `no ${one}s` : counted(value, one);
+    return value === 0 ? `no ${one}s` : counted(value, one, String);
   };
   const data = Number(limits["data"]);
   return [
     count("conn", "connection"),
     count("leaf", "leaf node"),
-    data < 0 ? "unlimited data" : `${describeBytes(data)} of data a month`,
+    data < 0 ? "unlimited data" : `${decimalBytes(data)} of data a month`,
     ...storageText(limits, "disk_storage", "disk"),
     ...storageText(limits, "mem_storage", "memory"),
   ].join(", ");
@@ -129,22 +127,10 @@ export function describePlan({ limits }: Pick<Plan, "limits">): string {
 function storageText(limits: Limits, name: string, place: string): string[] {
   const bytes = Number(limits[name] ?? 0);
   if (bytes === 0) return [];
-  return [`${bytes < 0 ? "unlimited" : `${describeBytes(bytes)} of`} ${place} for streams`];
+  return [`${bytes < 0 ? "unlimited" : `${decimalBytes(bytes)} of`} ${place} for streams`];
 }
 
 /** Whether accounts on this plan have JetStream. */
 export function grantsStorage({ limits }: Plan): boolean {
   return (limits["disk_storage"] ?? 0) !== 0 || (limits["mem_storage"] ?? 0) !== 0;
-}
-
-/** Formats bytes in powers of 1000, as nsc does. */
-export function describeBytes(bytes: number): string {
-  const units = ["B", "kB", "MB", "GB", "TB", "PB"];
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1000 && unit < units.length - 1) {
-    value /= 1000;
-    unit++;
-  }
-  return `${Number(value.toFixed(1))} ${units[unit] ?? "B"}`;
 }

@@ -2,12 +2,12 @@
  * Polls the servers for usage, stores it, and warns or closes accounts that near their monthly
  * limit.
  */
-import { messageOf, type Millis } from "../../core/index.ts";
+import { decimalBytes, messageOf, type Millis } from "../../core/index.ts";
 import type { AccountRow } from "../store/account-row.ts";
 import type { ServiceAccounts } from "../accounts.ts";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { ServerStats } from "../hub/hub-link.ts";
-import { describeBytes, monthlyData } from "./plan.ts";
+import { monthlyData } from "./plan.ts";
 import type { Mail } from "./mail.ts";
 import { harmlessName } from "./mail-address.ts";
 import { monthOf, Usage, type UsageNow, type UsageState } from "./usage.ts";
@@ -117,7 +117,7 @@ export class UsageMeter {
     const used = limit > 0 ? (bytes * 100) / limit : 0;
     const percent = used >= 100 ? 100 : used >= WARN_AT ? WARN_AT : 0;
     const closed = row.blocked === "" ? "" : "; it is closed until the month ends";
-    const text = `has used ${describeBytes(bytes)} of its ${describeBytes(limit)} this month`;
+    const text = `has used ${decimalBytes(bytes)} of its ${decimalBytes(limit)} this month`;
     return { percent, bytes, limit, text: text + closed };
   }
 

@@ -8,7 +8,7 @@ import { createInbox } from "@nats-io/transport-node";
 import type { Command } from "commander";
 import type { Link } from "../client/connect.ts";
 import { connectBeside, target } from "../client/connect.ts";
-import { formatDuration } from "../../../core/index.ts";
+import { binaryBytes, formatDuration } from "../../../core/index.ts";
 import { CliError, errorText } from "../errors.ts";
 import { countOf, duration } from "../flags.ts";
 import { log } from "../text/output.ts";
@@ -192,8 +192,5 @@ function micros(ms: number): string {
 
 /** Formats a size compactly: 8B, 1.6K, 16K. */
 function shortBytes(value: number): string {
-  if (value < 10) return `${value}B`;
-  const exponent = Math.min(Math.floor(Math.log(value) / Math.log(1024)), 4);
-  const scaled = Math.floor((value / 1024 ** exponent) * 10 + 0.5) / 10;
-  return `${scaled.toFixed(scaled < 10 ? 1 : 0)}${"BKMGT".charAt(exponent)}`;
+  return binaryBytes(value).replaceAll(/ |iB$/g, "");
 }

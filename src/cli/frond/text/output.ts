@@ -6,6 +6,8 @@ import Table from "cli-table3";
 import { goJson, loggableLines, printable } from "../../../core/index.ts";
 import { styleText } from "node:util";
 
+export { binaryBytes as bytes, commas } from "../../../core/index.ts";
+
 /** The results that wait for one shared write, or null. */
 let held: Uint8Array[] | null = null;
 
@@ -65,23 +67,6 @@ export function colour(kind: "red" | "green" | "yellow" | "cyan" | "bold", text:
 /** A string in double quotes, escaped. */
 export function quote(text: string): string {
   return JSON.stringify(text);
-}
-
-/** 1234567 as 1,234,567; fractions keep at most `digits` places. */
-export function commas(value: number, digits = 0): string {
-  // `toLocaleString` is slow, and a table of devices has tens of thousands of numbers.
-  if (value >= 0 && Number.isSafeInteger(value))
-    return String(value).replace(/\B(?=(\d{3})+$)/g, ",");
-  return value.toLocaleString("en-US", { maximumFractionDigits: digits });
-}
-
-/** A number of bytes with a binary unit: "128 B", "1.0 KiB", "967 MiB". */
-export function bytes(value: number): string {
-  if (value < 10) return `${Math.floor(value)} B`;
-  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-  const exponent = Math.min(Math.floor(Math.log(value) / Math.log(1024)), units.length - 1);
-  const scaled = Math.floor((value / 1024 ** exponent) * 10 + 0.5) / 10;
-  return `${scaled.toFixed(scaled < 10 ? 1 : 0)} ${units[exponent] ?? "B"}`;
 }
 
 /** JSON as the `nats` command writes it: two spaces, and <, >, & escaped. */

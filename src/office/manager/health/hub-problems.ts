@@ -1,4 +1,5 @@
 /** Finds the problems of a fleet that belong to no single device. */
+import { counted } from "../../../core/index.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM } from "../../../fleet/contract/names.ts";
 import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
 import { NANOS, receiptSettings } from "../../../fleet/contract/settings.ts";
@@ -21,7 +22,7 @@ import { floodProblems } from "../readings/floods.ts";
 import { scan } from "../scan.ts";
 import { accountUse, NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
 import { nameIn } from "../subjects.ts";
-import { counted, percent, someOf } from "../words.ts";
+import { percent, someOf } from "../words.ts";
 
 const MAX_HOLDERS = 3;
 /** In a larger stream, the devices are ranked by their number of commands, or by the latest results. */

@@ -1,5 +1,6 @@
 /** Finds the time, the value and the numbers in a stored reading, whose bytes a device controls. */
 import { isUtf8 } from "node:buffer";
+import { commas } from "../../../core/index.ts";
 import type { Stored } from "../stored.ts";
 
 const MAX_TEXT = 2048;
@@ -68,7 +69,7 @@ export function decodeWhole({
   const header = [headers.get("Frond-Time")].find(isTime);
   const content: Content =
     payload === null
-      ? { value: null, text: `(binary, ${size.toLocaleString("en")} B)` }
+      ? { value: null, text: `(binary, ${commas(size)} B)` }
       : contentOf(payload, header === undefined);
   const { value, text, stamp = header } = content;
   const time = stamp === undefined ? stored : Date.parse(stamp);

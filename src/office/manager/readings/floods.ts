@@ -2,7 +2,7 @@
  * Names the devices that fill the hub with subjects or bytes. A Frond hub reports those that it
  * confines. Any others are found in a sample of the readings, whose size does not depend on the stream's.
  */
-import { busiestSubjects, type Millis, printable } from "../../../core/index.ts";
+import { busiestSubjects, commas, counted, type Millis, printable } from "../../../core/index.ts";
 import { RESULTS_STREAM } from "../../../fleet/contract/names.ts";
 import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
 import { READINGS_STREAM } from "../../../fleet/contract/readings.ts";
@@ -11,7 +11,7 @@ import { groupBy } from "../group-by.ts";
 import type { ConfinedDevice } from "../health/hub-health.ts";
 import { readDirectly } from "../scan.ts";
 import { NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
-import { commas, counted, percent, someOf } from "../words.ts";
+import { percent, someOf } from "../words.ts";
 
 /** The sample is this many batches, evenly spread over the stream. */
 const [BATCHES, BATCH_MESSAGES, BATCH_BYTES] = [16, 1000, 128 * 1024];

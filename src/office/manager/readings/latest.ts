@@ -1,5 +1,5 @@
 /** Reads the last reading of each of a device's subjects, and judges whether the next is overdue. */
-import type { Millis } from "../../../core/index.ts";
+import { commas, type Millis } from "../../../core/index.ts";
 import { isDiscovery, type ReadingRow, READINGS_STREAM } from "../../../fleet/contract/readings.ts";
 import {
   absentIf,
@@ -39,8 +39,6 @@ export interface Latest {
   /** What a limit has cut, in sentences. */
   readonly gaps: readonly string[];
 }
-
-const commas = (value: number): string => value.toLocaleString("en");
 
 export function readingRow({ subject, count, last, interval }: Sensor, now: number): ReadingRow {
   const age = Math.max(0, now - trustedTime(last));

@@ -1,4 +1,5 @@
 /** Helpers that the `frond auth` commands share: creating keys and signing JWTs. */
+import { commas } from "../../../../core/index.ts";
 import { type Claims, membersOf } from "../../../../auth/claims/members.ts";
 import { encodeJwt, type WholeJwt } from "../../../../auth/index.ts";
 import { newKey, type NewKey } from "../../../../service/setup/init.ts";
@@ -115,5 +116,5 @@ export const texts = (value: unknown): readonly string[] =>
 /** Formats a limit as `nats auth` does. */
 export function limitText(value: unknown): string {
   const number = Number(value ?? 0);
-  return number < 0 ? "unlimited" : number.toLocaleString("en-US");
+  return number < 0 ? "unlimited" : commas(number);
 }

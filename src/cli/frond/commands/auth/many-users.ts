@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { printable } from "../../../../core/index.ts";
+import { counted, printable } from "../../../../core/index.ts";
 import { credsText } from "../../../../auth/keys/creds-text.ts";
 import { replaceFiles } from "../../../../platform/files/atomic-write.ts";
 import type { Entry } from "../../client/nsc-store.ts";
@@ -87,8 +87,8 @@ async function addUsers(place: Place, names: readonly string[], flags: Flags): P
   await replaceFiles(files);
   const existed = existing.length + revoked.length;
   const kept = existed === 0 ? "" : ` (${existed} existed)`;
-  const added = `Added ${count(created.length, "user")} to ${account.name}${kept}`;
-  outLine(`${added}, and wrote ${count(files.size, "file")} to ${flags.dir}`);
+  const added = `Added ${counted(created.length, "user")} to ${account.name}${kept}`;
+  outLine(`${added}, and wrote ${counted(files.size, "file")} to ${flags.dir}`);
 }
 
 /** On macOS and Windows, the files of one such user would replace those of the other. */
@@ -107,6 +107,3 @@ export function credsOf({ store }: Place, { name, jwt, token }: Entry): string {
   if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
   return credsText(jwt, seed);
 }
-
-const count = (n: number, noun: string): string =>
-  `${n.toLocaleString("en-US")} ${noun}${n === 1 ? "" : "s"}`;

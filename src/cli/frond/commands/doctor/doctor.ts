@@ -5,6 +5,7 @@
  * The exit code is 1 if there is an error, and 0 if there are only warnings and notes.
  */
 import type { Command } from "commander";
+import { counted } from "../../../../core/index.ts";
 import { placeText } from "../../../../config/config-error.ts";
 import type { Examination, Finding, Severity } from "./finding.ts";
 import { aligned } from "../../text/peer-text.ts";
@@ -97,7 +98,7 @@ function printText(
   const summary =
     findings.length === 0
       ? colour("green", "nothing found")
-      : `${plural(errors, "error")}, ${plural(warnings, "warning")}, ${plural(notes, "note")}`;
+      : `${counted(errors, "error")}, ${counted(warnings, "warning")}, ${counted(notes, "note")}`;
   outLine(`${files.join(", ")}: ${summary}`);
 }
 
@@ -111,5 +112,3 @@ function printPorts({ file, ports }: Examination): void {
     outLine(`  ${line}`);
   outLine();
 }
-
-const plural = (n: number, word: string): string => `${n} ${word}${n === 1 ? "" : "s"}`;

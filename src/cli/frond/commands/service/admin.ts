@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
+import { counted } from "../../../../core/index.ts";
 import type { NewKey } from "../../../../service/setup/init.ts";
-import { counted } from "../../../../service/plans/plan.ts";
 import { isUnused } from "../../../../service/setup/unused-folder.ts";
 import { CliError, errorText } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson, warn } from "../../text/output.ts";
@@ -155,14 +155,14 @@ async function restore(dir: string, from: string): Promise<void> {
       await admin.ping();
     }
   }
-  outLine(`restored ${counted(count, "account")}`);
+  outLine(`restored ${counted(count, "account", String)}`);
   if (isUnanswered) warn(UNANSWERED);
   failFor(faults, "restored");
 }
 
 function failFor(faults: readonly string[], done: string): void {
   if (faults.length === 0) return;
-  const head = `${counted(faults.length, "account")} could not be ${done}:`;
+  const head = `${counted(faults.length, "account", String)} could not be ${done}:`;
   throw new CliError([head, ...faults].join("\n"));
 }
 
@@ -221,5 +221,5 @@ function accountsTable(accounts: readonly AdminAccount[]): string {
     String(usage.bytes),
   ]);
   const headings = ["Name", "Account", "Plan", "State", "Connections", "Leaf nodes", "Bytes"];
-  return renderTable({ title: counted(accounts.length, "account"), headings, rows });
+  return renderTable({ title: counted(accounts.length, "account", String), headings, rows });
 }

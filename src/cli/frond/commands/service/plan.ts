@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { isPublicKey, publicKeyOfSeed } from "../../../../auth/index.ts";
-import { printable } from "../../../../core/index.ts";
-import { describeBytes, describePlan, type Plan } from "../../../../service/plans/plan.ts";
+import { decimalBytes, printable } from "../../../../core/index.ts";
+import { describePlan, type Plan } from "../../../../service/plans/plan.ts";
 import type { NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { readGlobals } from "../../globals.ts";
@@ -261,12 +261,12 @@ function accountText(shown: ShownAccount): string {
 }
 
 function usageText({ month, connections, leafnodes, messages, bytes, limit }: ShownUsage): string {
-  const of = limit < 0 ? "" : ` of ${describeBytes(limit)}`;
+  const of = limit < 0 ? "" : ` of ${decimalBytes(limit)}`;
   const percent = limit > 0 ? ` (${commas((bytes / limit) * 100, 1)} %)` : "";
   return `Usage in ${month}\n\n${renderColumns([
     ["Connections", commas(connections)],
     ["Leaf nodes", commas(leafnodes)],
     ["Messages", commas(messages)],
-    ["Data", `${describeBytes(bytes)}${of}${percent}`],
+    ["Data", `${decimalBytes(bytes)}${of}${percent}`],
   ])}`;
 }

@@ -1,5 +1,5 @@
 /** Runs `frond fleet readings`. Subjects and values come from a device, and are escaped. */
-import { printable } from "../../../../../core/index.ts";
+import { counted, printable } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import {
   isDiscovery,
@@ -16,7 +16,6 @@ import {
   readLatest,
   streamsOf,
 } from "../../../../../office/manager/readings/latest.ts";
-import { counted } from "../../../../../office/manager/words.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import type { Target } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";

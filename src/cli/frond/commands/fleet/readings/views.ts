@@ -1,4 +1,5 @@
 /** The table and the chart of `frond fleet serve --readings`. All open pages share what is read. */
+import { counted } from "../../../../../core/index.ts";
 import {
   type ReadingChart,
   type ReadingPageRow,
@@ -14,7 +15,6 @@ import {
 } from "../../../../../office/manager/readings/latest.ts";
 import { readRange } from "../../../../../office/manager/readings/range.ts";
 import { type Point, readRecent } from "../../../../../office/manager/readings/recent.ts";
-import { counted } from "../../../../../office/manager/words.ts";
 import { pageOf } from "../../../../../monitoring/dashboard/paging.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import { commas } from "../../../text/output.ts";

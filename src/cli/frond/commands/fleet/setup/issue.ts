@@ -1,6 +1,7 @@
 /** `frond fleet issue`: connects to the hub, and prints what was added. */
+import { counted } from "../../../../../core/index.ts";
 import type { InitReport } from "../../../../../office/manager/index.ts";
-import { counted, someOf } from "../../../../../office/manager/words.ts";
+import { someOf } from "../../../../../office/manager/words.ts";
 import type { FleetFolder } from "../../../../../office/setup/folder.ts";
 import { tellHubOfFronts } from "../../../../../office/setup/fronts.ts";
 import {

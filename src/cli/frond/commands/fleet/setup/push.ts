@@ -1,6 +1,6 @@
 /** `frond fleet push`: connects to the hub, waits for the devices, and prints their outcomes. */
+import { counted } from "../../../../../core/index.ts";
 import type { FleetManager } from "../../../../../office/manager/index.ts";
-import { counted } from "../../../../../office/manager/words.ts";
 import { FleetFolder } from "../../../../../office/setup/folder.ts";
 import { tellHubOfFronts } from "../../../../../office/setup/fronts.ts";
 import { pastFullQueues } from "../../../../../office/setup/push/clearance.ts";

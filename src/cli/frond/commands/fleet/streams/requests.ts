@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { fstatSync } from "node:fs";
 import { constants } from "node:os";
-import { printable } from "../../../../../core/index.ts";
+import { counted, printable } from "../../../../../core/index.ts";
 import { CONFIG_SUBJECT } from "../../../../../fleet/contract/change.ts";
 import {
   countRequests,
@@ -16,7 +16,6 @@ import type {
   RequestOptions,
   RequestRow,
 } from "../../../../../office/manager/index.ts";
-import { counted } from "../../../../../office/manager/words.ts";
 import type { Target } from "../../../client/connect.ts";
 import { cancelRequest } from "../../../../../office/manager/requests/cancel.ts";
 import { pastFullQueues } from "../../../../../office/setup/push/clearance.ts";

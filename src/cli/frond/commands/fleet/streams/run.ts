@@ -1,5 +1,6 @@
 /** Runs the `frond fleet` commands against a hub's streams, and tells such a hub from a roster. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { counted } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM } from "../../../../../fleet/contract/names.ts";
 import type { CheckedDevice } from "../../../../../fleet/contract/rows.ts";
 import {
@@ -21,7 +22,7 @@ import { retentionText } from "../../../../../fleet/contract/rows.ts";
 import { readFleet } from "../../../../../office/manager/list.ts";
 import { checkNames } from "../../../../../office/manager/members.ts";
 import { SilenceCheck } from "../../../../../office/manager/readings/silence.ts";
-import { counted, someOf } from "../../../../../office/manager/words.ts";
+import { someOf } from "../../../../../office/manager/words.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import type { Target } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
