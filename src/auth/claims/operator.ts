@@ -1,4 +1,5 @@
 /** Reads operator claims: the keys that may sign accounts, and the requirements on servers. */
+import { parseVersion } from "../../core/protocol/versions.ts";
 import { isKeyId } from "../keys/nkeys.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 import { idAmong } from "./ml-dsa-claims.ts";
@@ -58,10 +59,10 @@ export function operatorFault(
   operators: readonly OperatorClaims[],
   serverVersion: string,
 ): string | null {
-  const mine = numbers(serverVersion) ?? [0, 0, 0];
+  const mine = parseVersion(serverVersion) ?? [0, 0, 0];
   for (const { subject, assertServerVersion } of operators) {
     if (assertServerVersion === "") continue;
-    const asked = numbers(assertServerVersion);
+    const asked = parseVersion(assertServerVersion);
     if (asked === null) {
       const cause = "asserted server version must be of the form <major>.<minor>.<update>";
       return `operator ${subject} expects version ${assertServerVersion} got error instead: ${cause}`;
@@ -80,9 +81,4 @@ export function operatorFault(
   const bad = trusted.find((key) => !isKeyId(key, "operator"));
   if (bad === undefined) return null;
   return `trusted Keys "${bad}" are required to be a valid public operator nkey`;
-}
-
-function numbers(version: string): readonly number[] | null {
-  const match = /^(\d+)\.(\d+)\.(\d+)/.exec(version);
-  return match === null ? null : match.slice(1).map(Number);
 }

@@ -1,4 +1,5 @@
 /** What an ordinary login can learn about a hub's version and shape. */
+import { atLeast } from "../../core/index.ts";
 import { type Problem, problemOf } from "../../fleet/contract/problems.ts";
 import type { JetStreamApi, StreamConfig } from "./api.ts";
 import type { HubHealth } from "./health/hub-health.ts";
@@ -95,15 +96,17 @@ export function consumerLimitProblems(
 export async function hasMessageTtl(api: JetStreamApi): Promise<boolean> {
   const account = await readAccount(api);
   return account === null
-    ? !/^2\.(9|10)\./.test(api.nc.info?.version ?? "")
+    ? !isBetween(api.nc.info?.version ?? "", "2.9.0", "2.11.0")
     : (account.api?.level ?? 0) > 0;
 }
 
 /** Whether this nats-server checks all messages from a leaf node against its publish permissions. */
 export function checksLeafPermissions(version: string): boolean {
-  const [major, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
-  return major !== 2 || minor > 12 || (minor === 12 && patch >= 7) || (minor === 11 && patch >= 16);
+  return !isBetween(version, "2.0.0", "2.11.16") && !isBetween(version, "2.12.0", "2.12.7");
 }
+
+const isBetween = (version: string, first: string, end: string): boolean =>
+  atLeast(version, first) && !atLeast(version, end);
 
 export function hubWarnings({ nc }: JetStreamApi, { metadata }: StreamConfig): string[] {
   const version = metadata?.["_nats.ver"] ?? nc.info?.version ?? "";

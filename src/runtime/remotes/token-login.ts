@@ -4,7 +4,7 @@
  */
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type { Credentials, Link } from "../../core/index.ts";
-import { atLeast } from "../../core/links/leaf/versions.ts";
+import { atLeast } from "../../core/protocol/versions.ts";
 
 /** An older hub can bind a leaf node without a user name to its global account, even if it has users. */
 const REFUSES_NAMELESS = "2.15.0";

@@ -1,4 +1,5 @@
 /** The option tables of `leafnodes` and its `authorization`. `remotes.ts` has the remotes. */
+import { atLeast } from "../../../core/index.ts";
 import { compression } from "../compression.ts";
 import {
   duration,
@@ -184,12 +185,10 @@ const minVersion: Kind<string> = {
   read(node, reading, key) {
     const version = text.read(node, reading, key);
     if (version === undefined) return undefined;
-    const match = /^(\d+)\.(\d+)\.(\d+)(?![.\d])/.exec(version);
-    if (match === null) {
+    if (!/^\d+\.\d+\.\d+(?![.\d])/.test(version)) {
       return reading.error(node, "invalid leafnode's minimum version: invalid semver");
     }
-    const [major, minor] = [Number(match[1]), Number(match[2])];
-    if (major > 2 || (major === 2 && minor >= 8)) return version;
+    if (atLeast(version, "2.8.0")) return version;
     return reading.error(node, "the minimum version should be at least 2.8.0");
   },
 };
