@@ -2,6 +2,7 @@
  * Paces background work in small steps, so that a request waits for at most one step. While
  * requests arrive, the steps are spaced further apart.
  */
+import { inParallel } from "../runtime/in-parallel.ts";
 import type { Millis } from "../core/index.ts";
 
 const PAUSE: Millis = 1;
@@ -21,15 +22,11 @@ export class BackgroundPacer {
 
   /** Runs one step for each account, a few at a time, until `isOver`. */
   async each(accounts: readonly string[], step: Step, isOver: () => boolean): Promise<void> {
-    const left = accounts.values();
-    const worker = async (): Promise<void> => {
-      for (const account of left) {
-        await this.#pause();
-        if (isOver()) return;
-        await step(account);
-      }
+    const paced = async (account: string): Promise<void> => {
+      if (!isOver()) await this.#pause();
+      if (!isOver()) await step(account);
     };
-    await Promise.all(Array.from({ length: WORKERS }, worker));
+    await inParallel(accounts, WORKERS, paced, "continue");
   }
 
   /** Called before each step. Concurrent workers continue one at a time. */

@@ -1,10 +1,11 @@
 /** Reads a fleet from its hub: the consumers say who exists and is online, and the statuses the rest. */
+import { inParallel } from "../../runtime/in-parallel.ts";
 import { deviceNameFault } from "../../config/index.ts";
 import { commas, messageOf } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import type { StreamFleet } from "../../fleet/contract/rows.ts";
 import { NANOS } from "../../fleet/contract/settings.ts";
-import { ApiError, clockOf, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
+import { ApiError, clockOf, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { readConsumers } from "./consumers.ts";
 import { deviceRow } from "./device-row.ts";
 import { readRetention } from "./health/hub-health.ts";

@@ -4,6 +4,7 @@
  */
 import fs from "node:fs";
 import { dirname } from "node:path";
+import { inParallel } from "../../runtime/in-parallel.ts";
 import {
   makeFoldersDurably,
   syncDescriptor,
@@ -92,10 +93,8 @@ const PARALLEL_WRITES = 16;
 export async function replaceFiles(texts: ReadonlyMap<string, string>): Promise<void> {
   const directories = new Set([...texts.keys()].map((path) => dirname(path)));
   for (const directory of directories) makeFoldersDurably(directory, { keepsOwner: false });
-  const remaining = texts.entries();
-  const write = async (): Promise<void> => {
-    for (const [path, text] of remaining) await writeAtomically(path, text, { syncs: "content" });
-  };
-  await Promise.all(Array.from({ length: PARALLEL_WRITES }, write));
+  await inParallel([...texts], PARALLEL_WRITES, ([path, text]) =>
+    writeAtomically(path, text, { syncs: "content" }),
+  );
   for (const directory of directories) await syncDirectory(directory);
 }

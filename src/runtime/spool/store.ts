@@ -1,4 +1,5 @@
 /** The open spools of a server and their folders: finds, opens, closes and deletes them. */
+import { inParallel } from "../in-parallel.ts";
 import { errorOf, friendlyBytes, type Millis } from "../../core/index.ts";
 import {
   assign,
@@ -261,7 +262,7 @@ export class SpoolStore {
 
   /** Closes the spools that take no messages, and records in each folder what it belongs to now. */
   async closeUnused(isCommitted: boolean, configured: readonly WantedSpool[]): Promise<void> {
-    await eachConcurrently([...this.#entries.values()], async (entry) => {
+    await this.#forEach(async (entry) => {
       const { linked, savedOwner } = entry;
       if (linked.isActive) return this.#saveOwner(entry, linked.wanted.owner);
       const isOfDevice = linked.wanted.template !== null;
@@ -283,7 +284,7 @@ export class SpoolStore {
   }
 
   async closeAll(): Promise<void> {
-    await eachConcurrently([...this.#entries.values()], async (entry) => {
+    await this.#forEach(async (entry) => {
       const { linked } = entry;
       await entry.written;
       // The write at the first login may have failed.
@@ -307,6 +308,10 @@ export class SpoolStore {
     });
     for (const disk of asked) disk.remove(PURGE_FILE, () => {});
     return asked.length > 0;
+  }
+
+  #forEach(work: (entry: Entry) => Promise<void>): Promise<void> {
+    return inParallel([...this.#entries.values()], CONCURRENCY, work, "continue");
   }
 
   *#known(
@@ -574,14 +579,6 @@ const isCurrent = (owner: SpoolOwner, saved: SpoolOwner): boolean => {
   const keys = Object.keys(owner) as (keyof SpoolOwner)[];
   return keys.every((key) => key === ignored || String(owner[key]) === String(saved[key]));
 };
-
-async function eachConcurrently<T>(items: T[], work: (item: T) => Promise<void>): Promise<void> {
-  const queue = items.values();
-  const worker = async (): Promise<void> => {
-    for (const item of queue) await work(item);
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
-}
 
 function contentOf({
   linked: {

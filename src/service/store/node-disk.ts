@@ -9,6 +9,7 @@ import { closeSync, fdatasync, openSync, readFileSync, writeSync } from "node:fs
 import { type FileHandle, open, readdir, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { inParallel } from "../../runtime/in-parallel.ts";
 import type { ServiceDisk } from "./disk.ts";
 import { syncDirectory, tryMakeFolders } from "../../platform/files/durable-folders.ts";
 import { hasCode } from "../../platform/os-error.ts";
@@ -110,13 +111,7 @@ export class NodeDisk implements ServiceDisk {
   }
 
   async syncAccounts(accounts: readonly string[]): Promise<void> {
-    const left = [...accounts];
-    const work = async (): Promise<void> => {
-      for (let account = left.pop(); account !== undefined; account = left.pop()) {
-        await syncFile(this.#file(account));
-      }
-    };
-    await Promise.all(Array.from({ length: SYNCS_AT_ONCE }, work));
+    await inParallel(accounts, SYNCS_AT_ONCE, (account) => syncFile(this.#file(account)));
     await syncDirectory(this.#accounts);
   }
 

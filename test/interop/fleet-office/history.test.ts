@@ -1,8 +1,8 @@
 /** What the manager reads and keeps as a fleet's history grows, and in accounts with limits. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
+import { inParallel } from "../../../src/runtime/in-parallel.ts";
 import { countsSummary } from "../../../src/fleet/contract/rows.ts";
-import { inParallel } from "../../../src/office/manager/api.ts";
 import { RequestLists } from "../../../src/office/manager/history/lists.ts";
 import { FleetManager } from "../../../src/office/manager/index.ts";
 import { journalOf } from "../../../src/office/manager/requests/records.ts";

@@ -3,8 +3,9 @@
  * again at the stream's end, with the states of its finished devices, so that none of them is asked again.
  * If open IDs keep their answers, that purge stops at the first of them, and later IDs are deleted one by one.
  */
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM, resultSubject } from "../../../fleet/contract/names.ts";
-import { inParallel, isFull, type JetStreamApi, WIDEST_PURGE } from "../api.ts";
+import { isFull, type JetStreamApi, WIDEST_PURGE } from "../api.ts";
 import { cannot } from "../errors.ts";
 import type { Entry } from "../requests/ledger.ts";
 import {

@@ -1,6 +1,7 @@
 /** Collects the commands that all of their devices have taken, and deletes them with few calls. */
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
-import { inParallel, type JetStreamApi, type StreamInfo, WIDEST_PURGE } from "../api.ts";
+import { type JetStreamApi, type StreamInfo, WIDEST_PURGE } from "../api.ts";
 import { type Consumers, filtersOf, receiversIn, takenUpTo } from "../consumers.ts";
 import { deleteCommands } from "../requests/cancel.ts";
 import type { Command } from "../requests/commands.ts";

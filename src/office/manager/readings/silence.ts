@@ -1,7 +1,8 @@
 /** Finds the silent sensors of a whole fleet. The cost follows the number of sensors, and not of stored readings. */
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import type { Millis } from "../../../core/index.ts";
 import { readingsPrefix, type SensorSummary } from "../../../fleet/contract/readings.ts";
-import { inParallel, type JetStreamApi } from "../api.ts";
+import { type JetStreamApi } from "../api.ts";
 import { dateOf } from "../device-row.ts";
 import { ReadBudget } from "./budget.ts";
 import { decodeReading, trustedTime } from "./decode.ts";

@@ -1,6 +1,7 @@
 /** Finds the commands that wait at the hub, and gets a request past a device's full queue. */
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { ackPrefix, COMMANDS_STREAM, FULL_DELAY } from "../../../fleet/contract/names.ts";
-import { inParallel, type JetStreamApi } from "../api.ts";
+import { type JetStreamApi } from "../api.ts";
 import { type ConsumerInfo, filtersOf, readSomeConsumers, takenUpTo } from "../consumers.ts";
 import { readAt, scan } from "../scan.ts";
 import { hasProblem, readStatuses, type Report } from "../statuses.ts";

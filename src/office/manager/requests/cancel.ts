@@ -1,8 +1,9 @@
 /** Withdraws requests that the hub has not sent, or that their device cannot receive. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
 import type { RequestRow } from "../../../fleet/contract/rows.ts";
-import { CODES, hasCode, inParallel, isFull, type JetStreamApi } from "../api.ts";
+import { CODES, hasCode, isFull, type JetStreamApi } from "../api.ts";
 import { cannot, FleetError } from "../errors.ts";
 import { nameIn } from "../subjects.ts";
 import { someOf } from "../words.ts";

@@ -1,4 +1,5 @@
 /** Reads the headers of the commands in `FLEET_COMMANDS`, at a cost that follows what is asked for. */
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
 import {
   isRequestId,
@@ -6,7 +7,7 @@ import {
   readTtl,
   REQUEST_HEADER,
 } from "../../../fleet/contract/request.ts";
-import { inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Range, scan } from "../scan.ts";
 import type { Stored } from "../stored.ts";
 import { commandSubjects } from "../subjects.ts";

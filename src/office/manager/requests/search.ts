@@ -4,9 +4,10 @@
  * have their ID. `docs/internals/formats.md` describes the index.
  */
 import { headers } from "@nats-io/transport-node";
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { crc32c, json } from "../../../core/index.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM, resultSubject } from "../../../fleet/contract/names.ts";
-import { inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { type JetStreamApi, type StreamInfo } from "../api.ts";
 import { readAt, scan } from "../scan.ts";
 import { type Command, scanCommands } from "./commands.ts";
 import { recordLimit } from "./records.ts";

@@ -1,6 +1,7 @@
 /** Reads the facts about the requests of a ledger, and turns them into new notes. */
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
-import { clockOf, inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { clockOf, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Consumers, readConsumers, readSomeConsumers, receiversIn } from "../consumers.ts";
 import { readAt } from "../scan.ts";
 import { readStatuses, skewOf } from "../statuses.ts";

@@ -1,9 +1,10 @@
 /** Deals with what waits at the hub ahead of a change: replaced changes, oversized commands and a full queue. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { inParallel } from "../../../runtime/in-parallel.ts";
 import { printable } from "../../../core/index.ts";
 import { type Change, CONFIG_SUBJECT, unverifiedChange } from "../../../fleet/contract/change.ts";
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
-import { inParallel, type JetStreamApi } from "../../manager/api.ts";
+import { type JetStreamApi } from "../../manager/api.ts";
 import { groupBy } from "../../manager/group-by.ts";
 import {
   isOversized,
