@@ -6,10 +6,11 @@ import type { LeafSpoolOptions } from "../../config/index.ts";
 import { friendlyBytes, type Link, messageOf, NAME_RULE, quoteText } from "../../core/index.ts";
 import { deviceFolderName, SharedLimit, type SpoolOwner } from "../../spool/index.ts";
 import { StorageError } from "../../storage/index.ts";
+import type { DeviceSpools } from "./folders/site.ts";
 import { authenticatedName, explicitEntries } from "./leaf-entries.ts";
 import type { LinkSpool } from "./link-spool.ts";
 import type { SpoolServer } from "./slot.ts";
-import type { KnownSpool, SpoolStore, UnownedFolder } from "./store.ts";
+import type { SpoolStore } from "./store.ts";
 import { deviceSpool, Templates } from "./templates.ts";
 import { peersOf, type WantedSpool } from "./wanted.ts";
 
@@ -51,24 +52,14 @@ export class LeafSpools {
     this.#server = host.server;
   }
 
-  /** The spools that the templates of a configuration want for the devices that they already know. */
-  devices(
-    configured: readonly WantedSpool[],
-    known: Iterable<KnownSpool | UnownedFolder>,
-  ): WantedSpool[] {
+  /** Null if the configuration has no template. */
+  devices(configured: readonly WantedSpool[]): DeviceSpools | null {
     const templates = this.#templatesOf(configured);
-    const keys = new Set(configured.flatMap((one) => (one.isTemplate ? [] : keyOf(one.owner))));
-    const devices: WantedSpool[] = [];
-    const recover = this.#ownerFinder(templates);
-    for (const one of templates.all.length === 0 ? [] : known) {
-      const owner = "owner" in one ? one.owner : recover(one.folder);
-      if (owner === undefined) continue;
-      const device = keys.has(keyOf(owner)) ? null : templates.forOwner(owner);
-      if (device === null || !one.mayServe(device)) continue;
-      keys.add(keyOf(owner));
-      devices.push(device);
-    }
-    return devices;
+    if (templates.all.length === 0) return null;
+    return {
+      forOwner: (owner) => templates.forOwner(owner),
+      ownerOf: this.#ownerFinder(templates),
+    };
   }
 
   /** Switches to a configuration. `add` follows for each of its spools, and then `configured`. */

@@ -73,12 +73,7 @@ export class SpoolService {
 
   /** Finds or opens the spools. Call `commit` in the same turn, so that no login comes between. */
   plan(configured: readonly WantedSpool[], standIns: readonly LinkSpool[] = []): Plan {
-    // The device of a stand-in may have no folder yet.
-    const owners = standIns.map(({ wanted }) => ({ owner: wanted.owner, mayServe: () => true }));
-    return this.#store.plan(
-      configured,
-      (known) => this.leaves?.devices(configured, [...known, ...owners]) ?? [],
-    );
+    return this.#store.plan(configured, this.leaves?.devices(configured) ?? null, standIns);
   }
 
   get hasFailedFolders(): boolean {
@@ -113,7 +108,7 @@ export class SpoolService {
     const configured = this.#configured;
     let isCommitted = false;
     try {
-      const plan = this.#store.without(standIns, () => this.plan(configured, standIns));
+      const plan = this.plan(configured, standIns);
       const heirs = new Map([...plan].map(([wanted, heir]) => [keyOf(wanted), heir]));
       // The new spools have no limits until the commit, so all messages fit.
       for (const standIn of standIns) heirs.get(keyOf(standIn.wanted))?.takeOver(standIn);

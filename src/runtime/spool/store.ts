@@ -1,19 +1,7 @@
-/** The open spools of a server and their folders: finds, opens, closes and deletes them. */
+/** The open spools of a server and their folders: opens, closes and deletes them. */
 import { inParallel } from "../in-parallel.ts";
 import { errorOf, friendlyBytes, type Millis } from "../../core/index.ts";
-import {
-  assign,
-  createOwner,
-  deviceFolderName,
-  type FolderEntry,
-  isSameServer,
-  PURGE_FILE,
-  readFolders,
-  readSnapshot,
-  type Spool,
-  type SpoolOwner,
-  writeOwner,
-} from "../../spool/index.ts";
+import { createOwner, deviceFolderName, type FolderEntry, PURGE_FILE, readFolders, readSnapshot, type Spool, type SpoolOwner, writeOwner } from "../../spool/index.ts";
 import {
   type Completion,
   type Disk,
@@ -23,8 +11,8 @@ import {
   StandInDisk,
   succeeds,
 } from "../../storage/index.ts";
-import { chooseFolders, ownedOf } from "./folder-choice.ts";
-import { foreignBacklog } from "./foreign-backlog.ts";
+import { IN_MEMORY, planFolders } from "./folders/plan.ts";
+import type { DeviceSpools, FolderReader, Leave, Open, OpenFolder } from "./folders/site.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { labelOf, type LinkSpool } from "./link-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
@@ -34,7 +22,6 @@ const MAX_LOGGED_FOLDERS = 10;
 /** The number of spools whose files are written at the same time. */
 const CONCURRENCY = 16;
 const OWNER_RETRY: Millis = 1000;
-const IN_MEMORY: FolderEntry = { folder: "memory", owner: null };
 
 /** An open spool. Without a disk, it is in memory. */
 interface Entry {
@@ -61,17 +48,6 @@ interface Unread {
   readonly disk: LockedDisk;
   readonly folder: string;
   readonly fault: Error;
-}
-
-/** An open spool, or a folder, which can serve only a spool of its own directory. */
-export interface KnownSpool {
-  readonly owner: SpoolOwner;
-  readonly mayServe: (wanted: WantedSpool) => boolean;
-}
-
-/** A folder whose `spool.json` is missing or damaged. */
-export interface UnownedFolder extends Pick<KnownSpool, "mayServe"> {
-  readonly folder: string;
 }
 
 export type Plan = ReadonlyMap<WantedSpool, LinkSpool>;
@@ -173,65 +149,39 @@ export class SpoolStore {
     return this.#unreadFolders().some(({ disk, folder }) => this.#canRead(disk, folder));
   }
 
-  /** Forgets these stand-ins and calls `plan`. If that throws, they stay. */
-  without(standIns: readonly LinkSpool[], plan: () => Plan): Plan {
+  /**
+   * Finds or opens a spool for each configured one, and for each known device. New spools replace
+   * `standIns`, which stay if it throws.
+   */
+  plan(
+    configured: readonly WantedSpool[],
+    devices: DeviceSpools | null,
+    standIns: readonly LinkSpool[],
+  ): Plan {
     const entries = standIns.map((linked) => this.#entries.get(linked) as Entry);
     for (const linked of standIns) this.#forget(linked);
     try {
-      return plan();
+      const actions = planFolders({
+        configured,
+        devices,
+        directories: [...this.#disks.keys()],
+        reader: this.#readDirectories(),
+        open: this.#openFolders(),
+        replaced: standIns.map(({ wanted }) => wanted.owner),
+        sharesSpools: this.#server.sharesSpools === true,
+      });
+      const plan = new Map<WantedSpool, LinkSpool>();
+      for (const action of actions) {
+        if (action.kind === "refuse") throw new Error(action.reason);
+        if (action.kind === "keep") plan.set(action.wanted, action.open.linked);
+        if (action.kind === "open") plan.set(action.wanted, this.#openPlanned(action));
+      }
+      this.#leave(actions.filter((one) => one.kind === "leave"));
+      return plan;
     } catch (error) {
       for (const entry of entries) this.#add(entry);
       throw error;
     }
-  }
-
-  /** Finds or opens a spool for each configured one, and for each of `devicesOf`. */
-  plan(
-    configured: readonly WantedSpool[],
-    devicesOf: (known: Iterable<KnownSpool | UnownedFolder>) => WantedSpool[],
-  ): Plan {
-    const open = [...this.#entries.keys()].map((linked) => ({
-      linked,
-      owner: linked.wanted.owner,
-      isOpen: true,
-    }));
-    this.#unread.clear();
-    const closed = new Map([...this.#disks].map(([at, disk]) => [at, this.#closedFolders(disk)]));
-    const wanted = [
-      ...configured.filter((one) => !one.isTemplate),
-      ...devicesOf(this.#known(closed)),
-    ];
-    const plan = new Map<WantedSpool, LinkSpool>();
-    this.#orphans = [];
-    // A remote that returns must get its own folder, not the open spool of a remote that leaves.
-    const returning = [...closed].flatMap(([directory, folders]) => {
-      const found = open.length === 0 ? [] : ownedOf(folders);
-      const pairs = assign(this.#within(directory, wanted), found);
-      return [...pairs.values()].map(({ owner }) => ({ linked: null, owner }));
-    });
-    const moving: WantedSpool[] = [];
-    for (const [one, { linked }] of assign(wanted, [...open, ...returning])) {
-      if (linked === null) continue;
-      const { spool, path, wanted: before } = linked;
-      if (this.#normal(one.directory) === this.#normal(before.directory)) plan.set(one, linked);
-      else if (spool.queue.count > 0) {
-        const holds = `${labelOf(before)} holds ${spool.queue.count} messages in ${path || "memory"}`;
-        throw new Error(`${holds}; its store and dir can change only while it is empty`);
-      } else if (!this.hasFailed(linked)) moving.push(one);
-    }
-    const missing = wanted.filter((one) => !plan.has(one));
-    for (const one of this.#within("", missing)) plan.set(one, this.#open(one, null, IN_MEMORY));
-    for (const [directory, folders] of closed) {
-      const here = this.#within(directory, missing);
-      const own = (here[0] ?? this.#within(directory, open.length === 0 ? configured : [])[0])
-        ?.owner;
-      const disk = this.#disks.get(directory) as LockedDisk;
-      if (own !== undefined) this.#openFolders(disk, folders, own, here, plan);
-    }
-    // A reload must not replace a spool that works with one that does not.
-    for (const linked of moving.flatMap((one) => plan.get(one) ?? []))
-      if (this.hasFailed(linked)) throw new Error(`${linked.path}: ${linked.state.error}`);
-    return plan;
   }
 
   /** Opens the spool of a device at its first login. Throws a `StorageError` that is no item fault. */
@@ -314,72 +264,62 @@ export class SpoolStore {
     return inParallel([...this.#entries.values()], CONCURRENCY, work, "continue");
   }
 
-  *#known(
-    closed: ReadonlyMap<string, readonly FolderEntry[]>,
-  ): Iterable<KnownSpool | UnownedFolder> {
-    for (const { wanted } of this.#entries.keys())
-      yield { owner: wanted.owner, mayServe: () => true };
-    for (const [directory, folders] of closed) {
-      const mayServe = (wanted: WantedSpool): boolean =>
-        this.#normal(wanted.directory) === directory;
-      for (const { folder, owner } of folders)
-        yield owner ? { owner, mayServe } : { folder, mayServe };
-    }
+  /** Lists every locked directory, and notes what it cannot read. */
+  #readDirectories(): FolderReader {
+    this.#unread.clear();
+    const closed = new Map([...this.#disks].map(([at, disk]) => [at, this.#closedFolders(disk)]));
+    const diskOf = (directory: string): LockedDisk => this.#disks.get(directory) as LockedDisk;
+    return {
+      locate: (directory) => this.#normal(directory),
+      pathOf: (directory, folder) => diskOf(directory).describe(folder),
+      foldersIn: (directory) => closed.get(directory) ?? [],
+      backlogOf: ({ directory, folder }) => readSnapshot(this.#host, diskOf(directory), folder),
+    };
   }
 
-  /** `own` is the owner of any spool of this server. */
-  #openFolders(
-    disk: LockedDisk,
-    folders: readonly FolderEntry[],
-    own: SpoolOwner,
-    wanted: readonly WantedSpool[],
-    plan: Map<WantedSpool, LinkSpool>,
-  ): void {
-    const owned = ownedOf(folders);
-    const refusal =
-      !this.#server.sharesSpools && foreignBacklog(this.#host, disk, owned, own.server);
-    if (refusal) throw new Error(refusal);
-    const chosen = chooseFolders(wanted, folders, (folder) => this.#isOpen(disk, folder));
-    const damaged = new Set(folders.flatMap((one) => (one.owner || one.fault ? [] : one.folder)));
-    for (const one of wanted) {
-      const entry = chosen.get(one) as FolderEntry;
-      const linked = this.#open(one, disk, entry);
-      if (damaged.has(entry.folder) && !this.hasFailed(linked)) {
-        const text = `The spool.json in ${linked.path} is missing or damaged; writing it again`;
+  #openFolders(): (OpenFolder & { linked: LinkSpool })[] {
+    const directories = new Map([...this.#disks].map(([directory, disk]) => [disk, directory]));
+    return [...this.#entries.values()].map(({ linked, disk, folder, hasFailed }) => ({
+      linked,
+      owner: linked.wanted.owner,
+      directory: (disk && directories.get(disk)) ?? "",
+      folder,
+      label: linked.label,
+      count: linked.spool.queue.count,
+      hasFailed,
+    }));
+  }
+
+  #openPlanned({ wanted, directory, entry, found, mustWork }: Open): LinkSpool {
+    const linked = this.#open(wanted, this.#disks.get(directory) ?? null, entry);
+    if (this.hasFailed(linked)) {
+      if (mustWork) throw new Error(`${linked.path}: ${linked.state.error}`);
+    } else if (found?.owner === null) {
+      const text = `The spool.json in ${linked.path} is missing or damaged; writing it again`;
+      this.#host.log("warn", text);
+    }
+    return linked;
+  }
+
+  #leave(actions: readonly Leave[]): void {
+    this.#orphans = [];
+    for (const [directory, disk] of this.#disks) {
+      const here = actions.filter(({ found }) => found.directory === directory);
+      for (const { text } of here.slice(0, MAX_LOGGED_FOLDERS)) this.#host.log("warn", text);
+      const more = here.length - MAX_LOGGED_FOLDERS;
+      if (more > 0) {
+        const text = `${more} more spools in ${disk.describe("")} belong to no configured link`;
         this.#host.log("warn", text);
       }
-      plan.set(one, linked);
+      // A spool that has failed may not have known its folder.
+      if ([...this.#entries.values()].some((one) => one.hasFailed && one.disk === disk)) continue;
+      for (const { found, isOrphan } of here)
+        if (isOrphan) this.#orphans.push({ disk, ...found, owner: found.owner as SpoolOwner });
     }
-    const unused = folders.filter((one) => !this.#isOpen(disk, one.folder));
-    // A spool that has failed may not have known its folder.
-    const isCertain = ![...this.#entries.values()].some(
-      (one) => one.hasFailed && one.disk === disk,
-    );
-    for (const [i, { folder, owner, fault }] of unused.entries()) {
-      const isOurs = owner !== null && isSameServer(own, owner);
-      if (isCertain && isOurs && !owner.removed && owner.kind === "remote")
-        this.#orphans.push({ disk, folder, owner });
-      const state = fault ? `cannot be read (${fault.message})` : "belongs to no configured link";
-      const text = `The spool in ${disk.describe(folder)} ${state}`;
-      const why = isOurs || owner === null ? "" : ", and another configuration may have written it";
-      if (i < MAX_LOGGED_FOLDERS) this.#host.log("warn", `${text}${why}; it stays on the disk`);
-    }
-    const more = unused.length - MAX_LOGGED_FOLDERS;
-    if (more <= 0) return;
-    this.#host.log(
-      "warn",
-      `${more} more spools in ${disk.describe("")} belong to no configured link`,
-    );
   }
 
   #normal(directory: string): string {
     return directory && this.#server.platform.files.config.join(directory, ".");
-  }
-
-  #within(directory: string, wanted: readonly WantedSpool[]): WantedSpool[] {
-    const spellings = [...new Set(wanted.map((one) => one.directory))];
-    const same = spellings.filter((one) => this.#normal(one) === directory);
-    return wanted.filter((one) => same.includes(one.directory));
   }
 
   #isOpen(disk: LockedDisk, folder: string): boolean {
@@ -550,8 +490,9 @@ export class SpoolStore {
   /** A template needs its directory even while it has no spool. */
   #unlockExcept(configured: readonly WantedSpool[]): void {
     const used = new Set([...this.#entries.values()].map(({ disk }) => disk));
+    const wanted = new Set(configured.map(({ directory }) => this.#normal(directory)));
     for (const [directory, disk] of this.#disks) {
-      if (used.has(disk) || this.#within(directory, configured).length > 0) continue;
+      if (used.has(disk) || wanted.has(directory)) continue;
       this.#disks.delete(directory);
       disk.close();
     }

@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { DirectoryUse } from "../../runtime/spool/folders/ownership.ts";
 import { json } from "../../core/index.ts";
 import { makeFolders } from "../../storage/node/ownership.ts";
 import { writeAnew } from "../../platform/files/atomic-write.ts";
@@ -19,14 +20,6 @@ const RECORD = json.struct("record", {
   cwd: json.string,
   exact: json.bool,
 });
-
-/** How the last server that used a directory got it. */
-export interface DirectoryUse {
-  /** The configuration file alone identified that server, without flags or variables for its name and directories. */
-  readonly isIdentifiedByFile: boolean;
-  /** The working directory, if the configured path was relative. Otherwise "". */
-  readonly cwd: string;
-}
 
 interface KnownDirectory {
   readonly directory: string;

@@ -1,13 +1,15 @@
 /** Says what a start would do with the spools. It takes no lock and writes nothing. */
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { Action, Move, Site } from "../../runtime/spool/folders/site.ts";
+import { unreadIn } from "../../runtime/spool/folders/moves.ts";
+import { planFolders } from "../../runtime/spool/folders/plan.ts";
+import { Ownership } from "./ownership.ts";
+import { survey } from "./survey.ts";
 import type { Options } from "../../config/index.ts";
 import { messageOf, quoteText } from "../../core/index.ts";
-import { assign } from "../../spool/index.ts";
 import { isItemFault } from "../../storage/index.ts";
 import { wantedSpools } from "../../runtime/spool/wanted.ts";
-import { absolutePath } from "./ownership.ts";
-import { type Change, snapshotOf, Survey } from "./survey.ts";
 
 export interface SpoolPrediction {
   /** Why a start by this user would fail, or null. A directory that is in use is not noticed. */
@@ -37,14 +39,16 @@ export function predictSpoolStart(
     warnings: [],
   });
   try {
-    const survey = new Survey({ options, wanted, systemAccount, configFile, defaultName });
-    for (const directory of survey.used) checkDirectory(directory);
-    const refusal = survey.refusal();
-    if (refusal !== null) return failed(refusal);
-    const faults = survey.used.flatMap((directory) => readSpools(survey, directory));
-    const texts = (wantedLevel: string): string[] =>
-      survey.remarks.flatMap(({ level, text }) => (level === wantedLevel ? text : []));
-    const notices = [...survey.changes.map(describe), ...texts("notice")];
+    const site = survey(new Ownership(options, configFile, defaultName), wanted, systemAccount);
+    for (const directory of site.directories) checkDirectory(directory);
+    const actions = planFolders(site);
+    const refusal = actions.find((one) => one.kind === "refuse");
+    if (refusal !== undefined) return failed(refusal.reason);
+    const faults = readSpools(site, actions);
+    const texts = (level: string): string[] =>
+      actions.flatMap((one) => (one.kind === "warn" && one.level === level ? one.text : []));
+    const moves = actions.filter((one) => one.kind === "move");
+    const notices = [...moves.map(describe), ...texts("notice")];
     return {
       failure: null,
       notices,
@@ -56,7 +60,7 @@ export function predictSpoolStart(
   }
 }
 
-function describe({ directory, folder, owner, target }: Change): string {
+function describe({ found: { directory, folder, owner }, target }: Move): string {
   const path = join(directory, folder);
   if (directory !== target) return `The next start moves the spool in ${path} to ${target}`;
   return `The spool in ${path} has the former name ${quoteText(owner.server)}; the next start keeps it`;
@@ -76,19 +80,11 @@ function checkDirectory(directory: string): void {
 }
 
 /** Returns a text for each spool with an item fault. Throws if one is forbidden, or has a newer format. */
-function readSpools(survey: Survey, directory: string): string[] {
-  const faults = survey.unreadIn(directory);
-  const owned = [
-    ...(survey.canList(directory) ? survey.ownedIn(directory) : []),
-    ...survey.changes.filter((one) => one.target === directory && one.directory !== directory),
-  ];
-  const devices = owned.flatMap(({ owner }) => survey.templates.forOwner(owner) ?? []);
-  const here = [...survey.wanted.filter((one) => !one.isTemplate), ...devices].filter(
-    (one) => one.directory !== "" && absolutePath(one.directory) === directory,
-  );
-  for (const found of assign(here, owned).values()) {
+function readSpools({ directories, reader }: Site, actions: readonly Action[]): string[] {
+  const faults = directories.flatMap((directory) => unreadIn(reader, directory));
+  for (const found of actions.flatMap((one) => (one.kind === "open" && one.found) || [])) {
     try {
-      snapshotOf(found);
+      if (found.fault === undefined) reader.backlogOf(found);
     } catch (fault) {
       if (!isItemFault(fault)) throw fault;
       faults.push({ path: join(found.directory, found.folder), fault });

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { isForeign, mayMove } from "../../runtime/spool/folders/ownership.ts";
 import { type FleetOptions, type LeafRemoteOptions, queueDirectory } from "../../config/index.ts";
 import { json, messageOf } from "../../core/index.ts";
 import { CommandQueue } from "../../fleet/device/queue.ts";
@@ -65,10 +66,10 @@ export class QueueFolders {
       if (inUse.includes(directory) || !existsSync(from)) continue;
       // Frond 0.3 recorded no owner.
       const owner = readOwner(from) ?? { ...own, server: "" };
-      const isOfProgram = own.config === "" && owner.config === "" && !ownership.isForeign(owner);
+      const isOfProgram = own.config === "" && owner.config === "" && !isForeign(own.server, owner);
       const isOwn =
         owner.peers.some((peer) => own.peers.includes(peer)) &&
-        (isOfProgram || ownership.mayMove(owner, directory, target, known.get(directory) ?? null));
+        (isOfProgram || mayMove(ownership, owner, directory, target, known.get(directory) ?? null));
       const to = join(target, folderName(name));
       const obstacle = [
         target === "" && "the device now has store: memory",

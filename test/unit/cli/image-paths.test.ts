@@ -120,7 +120,7 @@ describe("in the image", { skip }, () => {
     const { file, root } = image("/", store("s") + SPOOL);
     const ownership = new Ownership(loadServerConfig(file).options, file, undefined);
     equal(ownership.earlierDirectories("spool").has(`${root}/data/spool`), true);
-    equal(ownership.hasOwnFile, true);
+    equal(ownership.source, "file");
   });
 
   test("a new volume counts as empty", () => {

@@ -7,8 +7,8 @@ import {
   mayBeOfRemote,
   newFolderName,
   type SpoolOwner,
-} from "../../spool/index.ts";
-import type { WantedSpool } from "./wanted.ts";
+} from "../../../spool/index.ts";
+import type { WantedSpool } from "../wanted.ts";
 
 export function ownedOf(folders: readonly FolderEntry[]): { folder: string; owner: SpoolOwner }[] {
   return folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));
