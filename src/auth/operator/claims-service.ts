@@ -75,19 +75,19 @@ export class ClaimsService {
   handle(subject: string, payload: Uint8Array): readonly ClaimsReply[] {
     const store = this.#store();
     const account = NAMED_UPDATE.exec(subject)?.[1];
-    if (account !== undefined) return [this.#update(textOf(payload), account)];
+    if (account !== undefined) return [this.#update(utf8Text(payload), account)];
     if (store === null) return [];
     const wanted = LOOKUP.exec(subject)?.[1];
     if (wanted !== undefined) return this.#lookup(store, wanted);
     switch (subject) {
       case UPDATE:
-        return [this.#update(textOf(payload), null)];
+        return [this.#update(utf8Text(payload), null)];
       case PACK:
         return this.#pack(store, payload);
       case LIST:
         return [this.#list(store)];
       case DELETE:
-        return [this.#delete(store, textOf(payload))];
+        return [this.#delete(store, utf8Text(payload))];
       default:
         return [];
     }
@@ -288,8 +288,4 @@ function isKeyList(value: unknown): value is readonly string[] {
     Array.isArray(value) &&
     value.every((item) => typeof item === "string" && isKeyId(item, "account"))
   );
-}
-
-function textOf(payload: Uint8Array): string {
-  return utf8Text(payload);
 }

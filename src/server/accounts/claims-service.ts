@@ -81,7 +81,7 @@ export class ClaimsResponder {
     const store = this.#store;
     if (store === null) return;
     this.#listen(link, `${this.#inbox}.lookup.*`, "", ({ subject, payload, source }) => {
-      this.#storing(() => this.#lookups.get(subject)?.answer(textOf(payload), source));
+      this.#storing(() => this.#lookups.get(subject)?.answer(utf8Text(payload), source));
     });
     this.#every(EXPIRE_EVERY, () => store.expire());
     if (interval === null) return;
@@ -234,7 +234,7 @@ export class ClaimsResponder {
       return;
     }
     const before = hex(store.hash());
-    const fault = this.#service.merge(store, textOf(payload));
+    const fault = this.#service.merge(store, utf8Text(payload));
     if (fault !== null) this.#host.log("error", null, `Merging resulted in error: ${fault}`);
     else this.#debug(`Merging succeeded and changed ${before} to ${hex(store.hash())}`);
   }
@@ -251,10 +251,6 @@ export class ClaimsResponder {
   #debug(text: string): void {
     this.#host.log("debug", null, text);
   }
-}
-
-function textOf(payload: Uint8Array): string {
-  return utf8Text(payload);
 }
 
 function hex(bytes: Uint8Array): string {

@@ -4,6 +4,7 @@
  */
 
 import { isIP, isIPv4, isIPv6, SocketAddress } from "node:net";
+import { isV4 } from "../../../core/index.ts";
 
 /** Version 1 lines are at most this long, CRLF included. */
 const MAX_V1_BYTES = 107;
@@ -112,24 +113,9 @@ function parseV2(bytes: Uint8Array): ProxyHeader | null {
  * Formats an IPv6 address. The longest run of zeros becomes `::`; a mapped address becomes IPv4.
  */
 function ipv6Text(bytes: Uint8Array): string {
-  const groups: number[] = [];
-  for (let i = 0; i < 16; i += 2) groups.push(((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0));
-  if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff) {
-    return bytes.subarray(12).join(".");
-  }
-  let best = { start: -1, length: 1 };
-  for (let start = 0; start < 8; start++) {
-    let length = 0;
-    while (start + length < 8 && groups[start + length] === 0) length++;
-    if (length > best.length) best = { start, length };
-  }
-  const hex = (from: number, to: number): string =>
-    groups
-      .slice(from, to)
-      .map((group) => group.toString(16))
-      .join(":");
-  if (best.start < 0) return hex(0, 8);
-  return `${hex(0, best.start)}::${hex(best.start + best.length, 8)}`;
+  if (isV4(bytes)) return bytes.subarray(12).join(".");
+  const groups = Buffer.from(bytes).toString("hex").replaceAll(/.{4}(?!$)/g, "$&:");
+  return new URL(`http://[${groups}]`).hostname.slice(1, -1);
 }
 
 function ascii(text: string): Uint8Array {
