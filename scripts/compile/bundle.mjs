@@ -138,6 +138,8 @@ await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
   dir: `${root}/dist/esm`,
   preserveModules: true,
   preserveModulesRoot: `${root}/dist/src`,
+  // npm packs no folder named node_modules.
+  entryFileNames: ({ name }) => `${name.replace(/^.*node_modules/, "packages")}.js`,
 });
 await bundle(
   { index: "browser/index" },

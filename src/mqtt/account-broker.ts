@@ -3,19 +3,7 @@
  * identifier. Connects and disconnects of one identifier run one after the other.
  */
 import { StoreError } from "./errors.ts";
-import {
-  type Account,
-  latin1,
-  type Latin1,
-  latin1Bytes,
-  latin1ToUtf8,
-  type Link,
-  type Message,
-  type Millis,
-  type Procedure,
-  sha256,
-  waitFor,
-} from "../core/index.ts";
+import { type Account, bytesToHex, latin1, type Latin1, latin1Bytes, latin1ToUtf8, type Link, type Message, type Millis, type Procedure, sha256, waitFor } from "../core/index.ts";
 import { Fifo } from "./fifo.ts";
 import type { Context } from "./host.ts";
 import { Publisher, textRange } from "./messages/publisher.ts";
@@ -47,8 +35,7 @@ export interface Holder {
 
 /** 96 bits of a client identifier's hash, so that no client can choose another's key. */
 export function keyOf(clientId: Latin1): string {
-  const hash = sha256(latin1Bytes(clientId)).subarray(0, 12);
-  return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return bytesToHex(sha256(latin1Bytes(clientId)).subarray(0, 12));
 }
 
 export class AccountBroker implements Waiter {

@@ -1,17 +1,8 @@
 /** Turns arbitrary names into folder names that are safe on every file system. */
-import {
-  latin1,
-  latin1Bytes,
-  latin1ToUtf8,
-  sha256,
-  utf8ToLatin1,
-  type Latin1,
-} from "../core/index.ts";
+import { bytesToHex, latin1, type Latin1, latin1Bytes, latin1ToUtf8, sha256, utf8ToLatin1 } from "../core/index.ts";
 
 const MAX_READABLE_LENGTH = 64;
 const HASH_BYTES = 10;
-
-const hex = (byte: number): string => byte.toString(16).padStart(2, "0");
 
 /**
  * A readable prefix and a hash of the whole name. The prefix has no separators or dots. The hash
@@ -21,9 +12,9 @@ export function folderName(name: string): string {
   // `utf8Bytes` would give one folder to names that differ only in a lone surrogate.
   const bytes = latin1Bytes(utf8ToLatin1(name));
   const readable = latin1(bytes, 0, Math.min(bytes.length, MAX_READABLE_LENGTH))
-    .replace(/[^\w$-]/g, (char) => `%${hex(char.charCodeAt(0))}`)
+    .replace(/[^\w$-]/g, (char) => `%${bytesToHex(latin1Bytes(char))}`)
     .slice(0, MAX_READABLE_LENGTH);
-  return `${readable}-${Array.from(sha256(bytes).subarray(0, HASH_BYTES), hex).join("")}`;
+  return `${readable}-${bytesToHex(sha256(bytes).subarray(0, HASH_BYTES))}`;
 }
 
 export const isFolderName = (folder: string): boolean => /^[\w$%-]*-[0-9a-f]{20}$/.test(folder);

@@ -1,39 +1,14 @@
 /** Base32 (RFC 4648, without padding), plain or with the checksum that NKeys use. */
+import { base32nopad } from "@scure/base";
 
-const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-
-export function encodeBase32(bytes: Uint8Array): string {
-  let text = "";
-  let word = 0;
-  let bits = 0;
-  for (const byte of bytes) {
-    word = ((word << 8) | byte) & 0xffff;
-    bits += 8;
-    while (bits >= 5) {
-      bits -= 5;
-      text += ALPHABET.charAt((word >> bits) & 31);
-    }
-  }
-  return bits === 0 ? text : text + ALPHABET.charAt((word << (5 - bits)) & 31);
-}
+export const encodeBase32 = (bytes: Uint8Array): string => base32nopad.encode(bytes);
 
 function decodeBase32(text: string): Uint8Array | null {
   // Reject a length at which the last character contributes to no byte.
-  if ((text.length * 5) % 8 >= 5) return null;
-  const bytes = new Uint8Array(Math.floor((text.length * 5) / 8));
-  let out = 0;
-  let word = 0;
-  let bits = 0;
-  for (let i = 0; i < text.length; i++) {
-    const value = ALPHABET.indexOf(text.charAt(i));
-    if (value < 0) return null;
-    word = ((word << 5) | value) & 0xffff;
-    bits += 5;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes[out++] = (word >> bits) & 255;
-  }
-  return bytes;
+  if ((text.length * 5) % 8 >= 5 || /[^A-Z2-7]/.test(text)) return null;
+  // Go ignores the unused bits of the last character, which the library checks in an incomplete group.
+  const groups = text.padEnd(Math.ceil(text.length / 8) * 8, "A");
+  return base32nopad.decode(groups).subarray(0, Math.floor((text.length * 5) / 8));
 }
 
 /** Encodes bytes followed by their CRC-16, which is the NKey format. */

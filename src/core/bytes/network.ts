@@ -1,4 +1,7 @@
-/** IP addresses as text and as bytes. The core cannot use Node's `net` module. */
+/**
+ * IP addresses as text and as bytes. The core cannot use Node's `net` module, and ipaddr.js reads
+ * the IPv6 address `::10.0.0.1` as the IPv4 address, which would admit it to that network.
+ */
 
 /**
  * The network that one party controls, as a key for per-address limits: an IPv4 address, or the

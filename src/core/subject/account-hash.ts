@@ -2,8 +2,8 @@
  * Expands `{{account-hash()}}` and related functions in subjects to the hash of an account name.
  * Expansion happens once, when a subject is applied, so matching never sees the functions.
  */
+import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8Bytes } from "../bytes/ascii.ts";
-import { sha256 } from "../bytes/sha256.ts";
 import type { TransformFault } from "./transform-token.ts";
 
 /** The account names that the functions can refer to. An omitted one is not available. */

@@ -13,18 +13,7 @@ import {
   type Fetched,
   type JwtStore,
 } from "../../auth/index.ts";
-import {
-  isTextSubset,
-  type Latin1,
-  utf8Text,
-  utf8ToLatin1,
-  utf8Bytes,
-  type Engine,
-  type InternalMessage,
-  type Link,
-  type Millis,
-  type Subscription,
-} from "../../core/index.ts";
+import { bytesToHex, type Engine, type InternalMessage, isTextSubset, type Latin1, type Link, type Millis, type Subscription, utf8Bytes, utf8Text, utf8ToLatin1 } from "../../core/index.ts";
 import { onEngine } from "../../runtime/background-errors.ts";
 import { now } from "../../runtime/clock.ts";
 import { queueMicrotask, setImmediate } from "../../transports/timers.ts";
@@ -89,7 +78,7 @@ export class ClaimsResponder {
       this.#storing(() => this.#merge(store, payload)),
     );
     this.#every(interval, () => {
-      this.#debug(`Checking store state: ${hex(store.hash())}`);
+      this.#debug(`Checking store state: ${bytesToHex(store.hash())}`);
       this.#publish(utf8ToLatin1(PACK_SUBJECT), utf8ToLatin1(`${this.#inbox}.pack`), store.hash());
     });
   }
@@ -230,13 +219,13 @@ export class ClaimsResponder {
 
   #merge(store: JwtStore, payload: Uint8Array): void {
     if (payload.length === 0) {
-      this.#debug(`Merging Finished and resulting in: ${hex(store.hash())}`);
+      this.#debug(`Merging Finished and resulting in: ${bytesToHex(store.hash())}`);
       return;
     }
-    const before = hex(store.hash());
+    const before = bytesToHex(store.hash());
     const fault = this.#service.merge(store, utf8Text(payload));
     if (fault !== null) this.#host.log("error", null, `Merging resulted in error: ${fault}`);
-    else this.#debug(`Merging succeeded and changed ${before} to ${hex(store.hash())}`);
+    else this.#debug(`Merging succeeded and changed ${before} to ${bytesToHex(store.hash())}`);
   }
 
   #publish(subject: Latin1, reply: Latin1, payload: Uint8Array): void {
@@ -251,8 +240,4 @@ export class ClaimsResponder {
   #debug(text: string): void {
     this.#host.log("debug", null, text);
   }
-}
-
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -1,6 +1,7 @@
 /**
  * Splits a command line into words as a POSIX shell quotes them, without running a shell: nothing
- * in a word is expanded, so what a message contains cannot become a command of its own.
+ * in a word is expanded, so what a message contains cannot become a command of its own. The
+ * package shlex does not fit: it expands `$'\n'`, and keeps the backslash of `"\$x"`.
  */
 import { CliError } from "../errors.ts";
 

@@ -1,9 +1,9 @@
 /** Functions that stand for accounts in subjects, where they are used and what they become. */
+import { sha256 } from "@noble/hashes/sha2.js";
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { withAccountHashes } from "../../../../src/core/index.ts";
-import { sha256 } from "../../../../src/core/bytes/sha256.ts";
 import { linkPair } from "../../../../src/testing/index.ts";
 
 /** As nats-server 2.15.3 names account `A`. */
