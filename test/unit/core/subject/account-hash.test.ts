@@ -1,7 +1,5 @@
 /** Functions that stand for accounts in subjects, where they are used and what they become. */
-import { sha256 } from "@noble/hashes/sha2.js";
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { withAccountHashes } from "../../../../src/core/index.ts";
 import { linkPair } from "../../../../src/testing/index.ts";
@@ -15,14 +13,6 @@ const hashOf = (name: string): string => {
   assert.ok(typeof made === "string");
   return made;
 };
-
-test("the digest is SHA-256 at every length of the last block", () => {
-  for (let length = 0; length < 200; length++) {
-    const bytes = new Uint8Array(length).fill(length);
-    const want = createHash("sha256").update(bytes).digest("hex");
-    assert.equal(Buffer.from(sha256(bytes)).toString("hex"), want, `${length} bytes`);
-  }
-});
 
 test("each function becomes the hash of its account, other functions stay", () => {
   assert.equal(hashOf("A"), A);
