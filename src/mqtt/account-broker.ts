@@ -3,7 +3,20 @@
  * identifier. Connects and disconnects of one identifier run one after the other.
  */
 import { StoreError } from "./errors.ts";
-import { type Account, bytesToHex, latin1, type Latin1, latin1Bytes, latin1ToUtf8, type Link, type Message, type Millis, type Procedure, sha256, waitFor } from "../core/index.ts";
+import {
+  type Account,
+  bytesToHex,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  type Link,
+  type Message,
+  type Millis,
+  type Procedure,
+  sha256,
+  waitFor,
+} from "../core/index.ts";
 import { Fifo } from "./fifo.ts";
 import type { Context } from "./host.ts";
 import { Publisher, textRange } from "./messages/publisher.ts";

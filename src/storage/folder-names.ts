@@ -1,5 +1,13 @@
 /** Turns arbitrary names into folder names that are safe on every file system. */
-import { bytesToHex, latin1, type Latin1, latin1Bytes, latin1ToUtf8, sha256, utf8ToLatin1 } from "../core/index.ts";
+import {
+  bytesToHex,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  sha256,
+  utf8ToLatin1,
+} from "../core/index.ts";
 
 const MAX_READABLE_LENGTH = 64;
 const HASH_BYTES = 10;

@@ -6,7 +6,14 @@
  * 3. After an exception in a start, it stops that stream without writing, and repeats both steps for it
  *    without the saved index. After another exception, the stream is offline.
  */
-import { commas, finish, formatDuration, messageOf, type Millis, stackOf } from "../../core/index.ts";
+import {
+  commas,
+  finish,
+  formatDuration,
+  messageOf,
+  type Millis,
+  stackOf,
+} from "../../core/index.ts";
 import { isUntried } from "../../storage/index.ts";
 import { recoverConsumers } from "../consumer/index.ts";
 import { attachSourcing } from "../sourcing/index.ts";

@@ -2,7 +2,14 @@
 import { inParallel } from "../../runtime/in-parallel.ts";
 import { commas, messageOf, Sublist, utf8ToLatin1 } from "../../core/index.ts";
 import { COMMANDS_STREAM, deliverSubject } from "../../fleet/contract/names.ts";
-import { CODES, hasCode, type JetStreamApi, READER_PREFIX, type StreamConfig, type StreamInfo } from "./api.ts";
+import {
+  CODES,
+  hasCode,
+  type JetStreamApi,
+  READER_PREFIX,
+  type StreamConfig,
+  type StreamInfo,
+} from "./api.ts";
 import { membersOf } from "./health/member-problems.ts";
 import type { Omissions } from "./health/stream-list.ts";
 import { commandSubjects } from "./subjects.ts";

@@ -5,7 +5,14 @@ import { counted, messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../../fleet/contract/names.ts";
 import { OFFLINE_REMEDY } from "../../fleet/contract/problems.ts";
 import { consumerSettings, MAX_CONSUMERS } from "../../fleet/contract/settings.ts";
-import { absentIf, CODES, hasCode, type JetStreamApi, type StreamConfig, type StreamInfo } from "./api.ts";
+import {
+  absentIf,
+  CODES,
+  hasCode,
+  type JetStreamApi,
+  type StreamConfig,
+  type StreamInfo,
+} from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
 import { frontNames, isBehindFronts, limitRemoval } from "./fronts.ts";
 import { loadsAnyConsumerLimit, readAccount } from "./hub-checks.ts";

@@ -1,7 +1,17 @@
 /** The open spools of a server and their folders: opens, closes and deletes them. */
 import { inParallel } from "../in-parallel.ts";
 import { errorOf, friendlyBytes, type Millis } from "../../core/index.ts";
-import { createOwner, deviceFolderName, type FolderEntry, PURGE_FILE, readFolders, readSnapshot, type Spool, type SpoolOwner, writeOwner } from "../../spool/index.ts";
+import {
+  createOwner,
+  deviceFolderName,
+  type FolderEntry,
+  PURGE_FILE,
+  readFolders,
+  readSnapshot,
+  type Spool,
+  type SpoolOwner,
+  writeOwner,
+} from "../../spool/index.ts";
 import {
   type Completion,
   type Disk,

@@ -13,7 +13,19 @@ import {
   type Fetched,
   type JwtStore,
 } from "../../auth/index.ts";
-import { bytesToHex, type Engine, type InternalMessage, isTextSubset, type Latin1, type Link, type Millis, type Subscription, utf8Bytes, utf8Text, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  bytesToHex,
+  type Engine,
+  type InternalMessage,
+  isTextSubset,
+  type Latin1,
+  type Link,
+  type Millis,
+  type Subscription,
+  utf8Bytes,
+  utf8Text,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import { onEngine } from "../../runtime/background-errors.ts";
 import { now } from "../../runtime/clock.ts";
 import { queueMicrotask, setImmediate } from "../../transports/timers.ts";

@@ -1,6 +1,11 @@
 /** Finds out what identifies a starting server, and remembers the directories that it uses. */
 import { dirname, isAbsolute, join, normalize, resolve, sep } from "node:path";
-import { type DirectoryUse, type Identity, isPackaged, type Source } from "../../runtime/spool/folders/ownership.ts";
+import {
+  type DirectoryUse,
+  type Identity,
+  isPackaged,
+  type Source,
+} from "../../runtime/spool/folders/ownership.ts";
 import {
   ConfigError,
   isFromEnvironment,

@@ -2,7 +2,15 @@
 import { inParallel } from "../../../runtime/in-parallel.ts";
 import { commas, type Millis } from "../../../core/index.ts";
 import { isDiscovery, type ReadingRow, READINGS_STREAM } from "../../../fleet/contract/readings.ts";
-import { absentIf, clockOf, CODES, hasCode, isOfflineStream, type JetStreamApi, type StreamInfo } from "../api.ts";
+import {
+  absentIf,
+  clockOf,
+  CODES,
+  hasCode,
+  isOfflineStream,
+  type JetStreamApi,
+  type StreamInfo,
+} from "../api.ts";
 import { FleetError } from "../errors.ts";
 import { offlineReadings } from "../health/stream-list.ts";
 import { ReadBudget } from "./budget.ts";

@@ -103,7 +103,9 @@ function locator({ reader }: Site): (wanted: WantedSpool) => string {
 function afterMoves({ reader }: Site, directory: string, moves: readonly Move[]): Found[] {
   let listed: readonly FolderEntry[] = [];
   succeeds(() => (listed = reader.foldersIn(directory)));
-  const folders = new Map(listed.map((one): [string, Found] => [one.folder, { ...one, directory }]));
+  const folders = new Map(
+    listed.map((one): [string, Found] => [one.folder, { ...one, directory }]),
+  );
   for (const { found, target, server } of moves)
     if (target === directory)
       folders.set(found.folder, { ...found, owner: { ...found.owner, server } });

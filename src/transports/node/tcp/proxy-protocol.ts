@@ -114,7 +114,9 @@ function parseV2(bytes: Uint8Array): ProxyHeader | null {
  */
 function ipv6Text(bytes: Uint8Array): string {
   if (isV4(bytes)) return bytes.subarray(12).join(".");
-  const groups = Buffer.from(bytes).toString("hex").replaceAll(/.{4}(?!$)/g, "$&:");
+  const groups = Buffer.from(bytes)
+    .toString("hex")
+    .replaceAll(/.{4}(?!$)/g, "$&:");
   return new URL(`http://[${groups}]`).hostname.slice(1, -1);
 }
 
