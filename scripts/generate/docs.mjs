@@ -203,7 +203,7 @@ ${FROND_SETTING_DOCS.map(({ key, example }) => `  "${key}": "${example}"`).join(
 \`\`\`
 
 Keys and values need quotes, and a reload applies them. An unknown \`frond.\` key or an invalid value causes a warning,
-and the default applies. \`frond fleet create\` [writes the keys](fleet-setup.md#the-hubs-settings) that a fleet needs, and
+and the default applies. An invalid value of a protection, \`frond.confine\` or \`frond.save_revocations\`, is refused. \`frond fleet create\` [writes the keys](fleet-setup.md#the-hubs-settings) that a fleet needs, and
 [\`frond doctor\`](troubleshooting.md#the-doctor) names those that a fleet's hub lacks.
 
 ${keysTable}
@@ -238,7 +238,10 @@ const SERVER_VARIABLES = [
     "`LOCALDOMAIN`, `RES_OPTIONS`, `SystemRoot`",
     "The search domains and `ndots` for host names, as in `resolv.conf`, and the place of the hosts file on Windows.",
   ],
-  ["`TMPDIR`", "Without `store_dir`, JetStream stores its data in `nats/jetstream` below it."],
+  [
+    "`TMPDIR`",
+    "Without `store_dir`, a store that [already exists](storage.md#the-stores-folder) in `nats/jetstream` below it is still used.",
+  ],
   [
     "`NODE_OPTIONS`, `UV_THREADPOOL_SIZE`, `NODE_COMPILE_CACHE`, `NODE_DISABLE_COMPILE_CACHE`",
     "Node's [heap size](operations.md#memory), [threads and compile cache](operations.md#process-limits).",

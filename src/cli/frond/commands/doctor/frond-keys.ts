@@ -1,9 +1,5 @@
 /** Advises the `frond.` keys of `server_metadata` that a fleet's Frond hub lacks. */
-import {
-  FLEET_CONFINE,
-  type FrondSettings,
-  streamSync,
-} from "../../../../config/frond-settings.ts";
+import { FLEET_CONFINE, streamSync } from "../../../../config/frond-settings.ts";
 import type { Examination, Severity } from "./finding.ts";
 import { fleetHubs } from "./fleet-settings.ts";
 
@@ -15,8 +11,8 @@ interface Key {
   readonly advised: string;
   /** The value that keeps the present behaviour. */
   readonly declined: string;
-  /** For a key that matters only with one way of syncing. */
-  readonly withSync?: FrondSettings["sync"];
+  /** For a key that matters only with a sync interval, or only without one. */
+  readonly withInterval?: boolean;
 }
 
 const KEYS: readonly Key[] = [
@@ -26,7 +22,7 @@ const KEYS: readonly Key[] = [
     risk: "with its sync_interval, a power cut can lose readings that the hub has acknowledged and the devices have deleted, up to a whole backlog",
     advised: "always",
     declined: "interval",
-    withSync: "interval",
+    withInterval: true,
   },
   {
     key: "frond.sync_delay",
@@ -34,7 +30,7 @@ const KEYS: readonly Key[] = [
     risk: "the hub can sync once for each reading. With a delay, readings share a sync, and consumers get them that much later",
     advised: "250ms",
     declined: "0",
-    withSync: "always",
+    withInterval: false,
   },
   {
     key: "frond.confine",
@@ -62,8 +58,10 @@ export function checkFrondKeys(exams: readonly Examination[], ofNats: readonly s
     const { jetstream, serverMetadata } = hub.loaded.options;
     if (!jetstream.enabled || ofNats.includes(hub.file)) continue;
     const written = new Set(Object.keys(serverMetadata).map((key) => key.toLowerCase()));
-    const sync = streamSync(hub.loaded.options);
-    const absent = KEYS.filter((one) => !written.has(one.key) && (one.withSync ?? sync) === sync);
+    const hasInterval = streamSync(hub.loaded.options) === "interval";
+    const absent = KEYS.filter(
+      (one) => !written.has(one.key) && (one.withInterval ?? hasInterval) === hasInterval,
+    );
     for (const { key, severity, risk, advised, declined } of absent) {
       hub.add(
         severity,
