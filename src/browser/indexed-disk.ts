@@ -149,6 +149,8 @@ export function storageError(name: string, error: unknown): StorageError {
 
 class IndexedDisk extends MemoryDisk implements LockedDisk {
   override readonly isVolatile = false;
+  /** A truncation stores the whole file again, which a full storage refuses. */
+  readonly writesAtomically = true;
   #database: IDBDatabase;
   readonly #unlock: () => void;
   readonly #next = new Changes();

@@ -112,6 +112,8 @@ export interface Disk {
   readonly isVolatile: boolean;
   /** A sync costs less after an overwrite than after an append, as in a file system with a journal. */
   readonly overwritesCheaply?: boolean;
+  /** A write is stored whole or not at all, so a failed one leaves nothing to cut off. */
+  readonly writesAtomically?: boolean;
   /** The path as it should appear in messages. */
   describe(path: string): string;
   /** The free space, or Infinity if it is unknown. With `mayEstimate`, a lower bound will do while there is plenty. */

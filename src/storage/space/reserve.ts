@@ -76,6 +76,7 @@ export class Reserve {
   /** Cuts a file without a write in flight back to its written frames. True if that ends its unused space. */
   cutBack(segment: Segment): boolean {
     const { path, written, reservedTo } = segment;
+    if (reservedTo <= written && this.#disk.writesAtomically === true) return false;
     try {
       if (this.#disk.size(path) > written) this.#disk.truncate(path, written);
     } catch (error) {
