@@ -10,7 +10,7 @@ import { isKeyId, isPublicKey } from "../keys/nkeys.ts";
 import type { AccountClaims, ExportClaim, ImportClaim, InfoClaims } from "./account.ts";
 import { activationIssues, exporterSubject, readActivation } from "./activation.ts";
 import { error, subjectIssues, timeIssues, warning, type Issue } from "./validation-issues.ts";
-import { Patterns } from "./subject-overlaps.ts";
+import { overlapsOf } from "./subject-overlaps.ts";
 import type { SharingKind } from "./sharing-kind.ts";
 import { decodeAs, VERIFIED_LATER } from "./jwt.ts";
 import { permissionIssues } from "./user.ts";
@@ -34,26 +34,32 @@ export function accountIssues(
   ];
 }
 
-function importsIssues(crypto: Crypto, account: AccountClaims): readonly Issue[] {
-  const issues: Issue[] = [];
-  const taken = new Map<string, Patterns>();
-  for (const claim of account.imports) {
-    if (claim.kind === "service") issues.push(...overlapIssues(claim, taken));
-    issues.push(...importIssues(crypto, account.subject, claim));
+function importsIssues(crypto: Crypto, { imports, subject }: AccountClaims): readonly Issue[] {
+  const services = new Map<string, ImportClaim[]>();
+  for (const claim of imports) {
+    if (claim.kind !== "service") continue;
+    const others = services.get(claim.account) ?? [];
+    others.push(claim);
+    services.set(claim.account, others);
   }
-  return issues;
+  const overlaps = new Map([...services.values()].flatMap(overlapIssues));
+  return imports.flatMap((claim) => [
+    ...(overlaps.get(claim) ?? []),
+    ...importIssues(crypto, subject, claim),
+  ]);
 }
 
-/** Reports a service import that overlaps another import from the same account. */
-function overlapIssues(claim: ImportClaim, taken: Map<string, Patterns>): readonly Issue[] {
-  const named = claim.to === "" ? withWildcards(claim.localSubject) : claim.to;
-  const subject = named === "" ? claim.subject : named;
-  const subjects = taken.get(claim.account) ?? new Patterns();
-  taken.set(claim.account, subjects);
-  const other = subjects.overlapping(subjects.add(subject));
-  if (other === undefined) return [];
-  const both = `"${subject}" and "${other.text}"`;
-  return [error(`overlapping subject namespace for ${both} in same account "${claim.account}"`)];
+/** Reports each service import that overlaps an earlier one. All are from the same account. */
+function overlapIssues(claims: readonly ImportClaim[]): [ImportClaim, readonly Issue[]][] {
+  const subjects = claims.map((one) => one.to || withWildcards(one.localSubject) || one.subject);
+  return overlapsOf(subjects).flatMap(({ narrower, wider }, at) => {
+    const other = narrower < at ? narrower : wider;
+    if (other > at) return [];
+    const claim = claims[at] as ImportClaim;
+    const both = `"${subjects[at]}" and "${subjects[other]}"`;
+    const text = `overlapping subject namespace for ${both} in same account "${claim.account}"`;
+    return [[claim, [error(text)]]];
+  });
 }
 
 function withWildcards(subject: string): string {
@@ -149,14 +155,11 @@ function exportsIssues(exports: readonly ExportClaim[]): readonly Issue[] {
 
 /** Reports exports of one kind that contain one another, which makes their rules ambiguous. */
 function containment(kind: SharingKind, exports: readonly ExportClaim[]): readonly Issue[] {
-  const all = new Patterns();
-  const subjects = exports
-    .filter((each) => each.kind === kind)
-    .map((each) => all.add(each.subject));
-  return subjects.flatMap((wide) => {
-    const narrow = all.within(wide);
+  const subjects = exports.filter((each) => each.kind === kind).map((each) => each.subject);
+  return overlapsOf(subjects).flatMap(({ narrower }, at) => {
+    const narrow = subjects[narrower];
     if (narrow === undefined) return [];
-    return [error(`${kind} export subject "${wide.text}" already exports "${narrow.text}"`)];
+    return [error(`${kind} export subject "${subjects[at]}" already exports "${narrow}"`)];
   });
 }
 
