@@ -146,6 +146,24 @@ test("a table has rules around its headings and above its footer only", () => {
   assert.equal(marks.join(""), "╭│├│├││├│╰");
 });
 
+test("a table aligns wide characters and line breaks, and widens for its title", () => {
+  const rows = [
+    ["古", "1\n22"],
+    ["b", ""],
+  ];
+  assert.deepEqual(renderTable({ title: "A long title", headings: ["K", "V"], rows }).split("\n"), [
+    "╭──────────────╮",
+    "│ A long title │",
+    "├───────┬──────┤",
+    "│ K     │ V    │",
+    "├───────┼──────┤",
+    "│ 古    │ 1    │",
+    "│       │ 22   │",
+    "│ b     │      │",
+    "╰───────┴──────╯",
+  ]);
+});
+
 test("a peer's text stays inside its word of a command", () => {
   const body = `it's "a b" \\ {{Count}} {{1}}`;
   const words = (line: string) =>

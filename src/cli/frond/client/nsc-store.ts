@@ -89,11 +89,23 @@ export class NscStore {
   }
 
   account(operator: string, name?: string): Entry {
-    const all = this.accounts(operator);
     const wanted = name ?? this.#config.account;
-    const found = all.find((each) => each.name === wanted || each.token.subject === wanted);
+    const found =
+      this.findAccount(operator, wanted ?? "") ??
+      this.accounts(operator).find((each) => each.token.subject === wanted);
     if (found !== undefined) return found;
     throw new CliError(name === undefined ? "no account is selected" : `unknown account ${name}`);
+  }
+
+  /** Verifies only this account's JWT, because an operator may have thousands. */
+  findAccount(operator: string, name: string): Entry | null {
+    const dir = join(this.#stores, operator, "accounts");
+    return namesIn(dir).includes(name) ? this.#read(join(dir, name, `${name}.jwt`), name) : null;
+  }
+
+  /** Counts the users' files without reading them. */
+  userCount(operator: string, account: string): number {
+    return filesIn(join(this.#stores, operator, "accounts", account, "users"), ".jwt").length;
   }
 
   users(operator: string, account: string): readonly Entry[] {

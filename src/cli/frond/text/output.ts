@@ -2,7 +2,7 @@
  * The output helpers of all commands. Results go to standard output, and timestamped progress
  * messages to standard error. Colours are used only on a terminal.
  */
-import Table from "cli-table3";
+import stringWidth from "string-width";
 import { goJson, loggableLines, printable } from "../../../core/index.ts";
 import { styleText } from "node:util";
 
@@ -74,35 +74,51 @@ export function toJson(value: unknown, indent = 2): string {
   return goJson(value, indent);
 }
 
-/** A table with rounded corners, a title across it and, if wanted, a last row of totals. */
+/**
+ * A table with rounded corners, a title across it and, if wanted, a last row of totals. `cli-table3`
+ * is not used, because its time grows with the square of the rows.
+ */
 export function renderTable(spec: {
   title?: string;
   headings: readonly string[];
   rows: readonly (readonly string[])[];
   footer?: readonly string[];
 }): string {
-  const table = new Table({
-    chars: { "top-left": "╭", "top-right": "╮", "bottom-left": "╰", "bottom-right": "╯" },
-    style: { head: [], border: [] },
-  });
-  if (spec.title !== undefined) {
-    table.push([{ content: spec.title, colSpan: spec.headings.length, hAlign: "center" }]);
+  const { title, headings, rows, footer } = spec;
+  const parts = [[headings], rows, footer === undefined ? [] : [footer]]
+    .filter((part) => part.length > 0)
+    .map((part) => part.flatMap(linesOfRow));
+  const widths = headings.map((_, column) =>
+    parts.flat().reduce((width, line) => Math.max(width, stringWidth(line[column] ?? "")), 0),
+  );
+  const innerWidth = (): number => widths.reduce((sum, width) => sum + width + 3, -3);
+  // The columns share the extra width of a long title.
+  for (const [column, width] of widths.entries()) {
+    const missing = Math.max(0, stringWidth(title ?? "") - innerWidth());
+    widths[column] = width + Math.round(missing / (widths.length - column));
   }
-  table.push([...spec.headings], ...spec.rows.map((row) => [...row]));
-  if (spec.footer !== undefined) table.push([...spec.footer]);
-  return withoutInnerRules(table.toString(), spec.title !== undefined, spec.footer !== undefined);
+  const rule = (left: string, joint: string, right: string): string =>
+    left + widths.map((width) => "─".repeat(width + 2)).join(joint) + right;
+  const line = (cells: readonly string[], spans = widths): string =>
+    `│ ${spans.map((width, column) => padded(cells[column] ?? "", width)).join(" │ ")} │`;
+  const indent = " ".repeat((innerWidth() - stringWidth(title ?? "")) >> 1);
+  const top =
+    title === undefined
+      ? [rule("╭", "┬", "╮")]
+      : [rule("╭", "─", "╮"), line([indent + title], [innerWidth()]), rule("├", "┬", "┤")];
+  const body = parts.map((lines) => lines.map((cells) => line(cells)).join("\n"));
+  return [...top, body.join(`\n${rule("├", "┼", "┤")}\n`), rule("╰", "┴", "╯")].join("\n");
 }
 
-/**
- * Removes the lines between rows, keeping those under the title and headings and above the footer.
- */
-function withoutInnerRules(text: string, hasTitle: boolean, hasFooter: boolean): string {
-  const lines = text.split("\n");
-  const rules = lines.flatMap((line, at) => (line.startsWith("├") ? [at] : []));
-  const kept = new Set(rules.slice(0, hasTitle ? 2 : 1));
-  if (hasFooter) kept.add(rules.at(-1) ?? -1);
-  return lines.filter((line, at) => !line.startsWith("├") || kept.has(at)).join("\n");
+/** A cell with line breaks makes its row several lines high. */
+function linesOfRow(row: readonly string[]): string[][] {
+  const cells = row.map((cell) => cell.split("\n"));
+  const length = Math.max(...cells.map((lines) => lines.length));
+  return Array.from({ length }, (_, at) => cells.map((lines) => lines[at] ?? ""));
 }
+
+const padded = (text: string, width: number): string =>
+  text + " ".repeat(width - stringWidth(text));
 
 /** Rows of "label: value" with the labels aligned at their colons. */
 export function renderColumns(rows: readonly (readonly [string, string])[]): string {

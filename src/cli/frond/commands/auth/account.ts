@@ -49,7 +49,7 @@ export function addAuthAccount(auth: Command): Command {
   add.action((name: string) => {
     const store = new NscStore();
     const operator = store.operator(add.opts<Flags>().operator);
-    if (store.accounts(operator.name).some((each) => each.name === checkName(name))) {
+    if (store.findAccount(operator.name, checkName(name)) !== null) {
       throw new CliError(`account ${name} already exist`);
     }
     addAccount(store, operator, name, add.opts<Flags>());
@@ -201,7 +201,7 @@ function accountText(store: NscStore, operator: Entry, { name, token }: Entry): 
     ["Operator", operator.name],
     ["System Account", String(operator.token.nats["system_account"] === subject)],
     ["JetStream", String(hasJetStream(limits))],
-    ["Users", String(store.users(operator.name, name).length)],
+    ["Users", String(store.userCount(operator.name, name))],
     ["Revocations", String(Object.keys(membersOf(nats["revocations"])).length)],
     ["Service Exports", shared("exports", "service")],
     ["Stream Exports", shared("exports", "stream")],
@@ -226,7 +226,7 @@ function accountsTable(store: NscStore, operator: Entry, accounts: readonly Entr
   const rows = accounts.map(({ name, token }) => [
     name,
     token.subject,
-    String(store.users(operator.name, name).length),
+    String(store.userCount(operator.name, name)),
     String(texts(token.nats["signing_keys"]).length),
     operator.token.nats["system_account"] === token.subject ? "true" : "",
   ]);
