@@ -36,7 +36,15 @@ const SERVICE_WORKER = "service/service-worker";
 const WORKERS = [BCRYPT_WORKER, SERVICE_WORKER];
 
 /** What a client verb needs only for some flags. */
-const UNUSED_BY_CLIENT_VERBS = ["node:child_process", "node:dns/promises", "node:tls"];
+const UNUSED_BY_CLIENT_VERBS = [
+  "node:child_process",
+  "node:crypto",
+  "node:dns",
+  "node:dns/promises",
+  "node:tls",
+  "readline",
+  "tweetnacl",
+];
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** @type {{ version: string, dependencies: Record<string, string> }} */

@@ -17,8 +17,10 @@ const SELDOM_USED = [
   "@nats-io/transport-node",
 ];
 
-/** The bundler's own lines, and those of the client and of Commander, whose names are unmistakable. */
-const REQUIRE = /^(?:let|\tconst(?= node_| childProcess)) (\w+) = require\("(.+?)"\);$/gm;
+/** The bundler's lines for our own imports. */
+const REQUIRE = /^let (\w+) = require\("(.+?)"\);$/gm;
+/** A bundled package's `require`. The package may only read members of a module that is delayed. */
+const PACKAGE_REQUIRE = /(?<=^const \w+ = (?:__importDefault\()?)require\(["'](.+?)["']\)/gm;
 
 /**
  * The plugin matches the bundler's output as text. It fails the build if it delays one of the
@@ -29,6 +31,15 @@ export function whenUsed(modules = SELDOM_USED) {
   const unmatched = new Set(modules);
   return {
     name: "when-used",
+    transform: {
+      filter: { id: /node_modules/ },
+      handler: (/** @type {string} */ code) =>
+        code.replace(PACKAGE_REQUIRE, (call, /** @type {string} */ id) => {
+          if (!modules.includes(id)) return call;
+          unmatched.delete(id);
+          return `new Proxy({}, { get: (_, name) => name === "__esModule" ? false : ${call}[name] })`;
+        }),
+    },
     renderChunk(/** @type {string} */ code) {
       let lazy = code;
       for (const [line, name, id = ""] of code.matchAll(REQUIRE)) {
