@@ -5,8 +5,8 @@
  * - `dist/esm/browser`, `frond/browser`: the leaf node, and a file for each part that it loads on demand;
  * - `dist/cjs`, the library for `require` and the two commands, in a few small files: a command starts in less than half the
  *   time that two hundred modules need. What only the commands use is in there too, so that it is no dependency;
- * - `dist/cjs/frond-command.js`, the start of `frond`, and one file with all that `frond pub` and the other client verbs
- *   need. It has its own copy of the client, whose forty modules take longer to load than Node takes to start;
+ * - `dist/cjs/frond-command.js`, the start of `frond`, and small files with all that `frond auth`, `frond pub` and the other
+ *   client verbs need. They have their own copy of the client, whose forty modules take longer to load than Node takes to start;
  * - `dist/bin`, which starts the commands with Node's compile cache, where there is one, and the server with the code of
  *   its last start (`src/cli/warm-code.ts`).
  */

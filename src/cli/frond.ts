@@ -6,7 +6,6 @@
 import { Command } from "commander";
 import { addGlobalFlags } from "./frond/global-flags.ts";
 
-/** Scripts run these once for each message, so they must start without loading the server. */
 const CLIENT_VERB = /^(?:pub|publish|reply|req|request|rtt|sub|subscribe)$/;
 
 /** The first word that is neither a global flag nor its value. */
@@ -22,13 +21,16 @@ function verbOf(args: readonly string[]): string {
   }
 }
 
+/** Scripts run some verbs once for each message or user, so those start without loading the server. */
+function load(verb: string): Promise<{ run: (args: readonly string[]) => Promise<number> }> {
+  if (CLIENT_VERB.test(verb)) return import("./frond/client-verbs.ts");
+  return verb === "auth" ? import("./frond/auth-verb.ts") : import("./frond/verbs.ts");
+}
+
 // If the reader of a pipe exits, exit quietly as if killed by SIGPIPE.
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   process.exit(error.code === "EPIPE" ? 141 : 1);
 });
 const args = process.argv.slice(2);
-const verbs = CLIENT_VERB.test(verbOf(args))
-  ? import("./frond/client-verbs.ts")
-  : import("./frond/verbs.ts");
 // The bundled command is CommonJS, which has no top-level await.
-void verbs.then(({ run }) => run(args)).then((code) => process.exit(code));
+void load(verbOf(args)).then(({ run }) => run(args)).then((code) => process.exit(code));
