@@ -34,6 +34,7 @@ export interface Accepted {
 class Party {
   readonly name: string;
   readonly #exports: readonly ExportDefinition[];
+  readonly #lists = new Map<readonly string[], ReadonlySet<string>>();
   /** The accepted stream imports by their local subject. */
   readonly streams = new PatternIndex<Accepted>();
   /** The exporter and the subject of each of `streams`. */
@@ -47,6 +48,13 @@ class Party {
     this.name = name;
     this.#exports = exports;
     this.earlierServices = earlierServices(imports);
+  }
+
+  /** Whether an export lists the account. The list may name a whole fleet. */
+  isListed(accounts: readonly string[], name: string): boolean {
+    const listed = this.#lists.get(accounts) ?? new Set(accounts);
+    this.#lists.set(accounts, listed);
+    return listed.has(name);
   }
 
   /** The exports that cover a subject, in the order of the file. */
@@ -223,7 +231,7 @@ function mayImport(
   }
   const lists = same.flatMap(({ accounts }) => (accounts === null ? [] : [accounts]));
   if (lists.some((accounts) => accounts.length === 0)) return false;
-  return lists.length === 0 || lists.some((accounts) => accounts.includes(importer));
+  return lists.length === 0 || lists.some((accounts) => exporter.isListed(accounts, importer));
 }
 
 const isRestricted = ({ accounts, accountTokenPosition }: ExportDefinition): boolean =>

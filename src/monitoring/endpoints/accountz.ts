@@ -178,7 +178,7 @@ export function* accountStat(state: MonitorState, account: Account): Task<JsonOb
   const leafnodes = account.leaves.size;
   return {
     acc: account.name,
-    name: state.account(account.name)?.nameTag || account.name,
+    name: account.nameTag,
     conns,
     leafnodes,
     total_conns: conns + leafnodes,

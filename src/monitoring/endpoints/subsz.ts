@@ -48,7 +48,6 @@ export function* subsz(state: MonitorState, options: SubszOptions = {}): Task<Js
   const { offset, limit } = paging(options);
   const stats = yield* sublistStats(state, accounts);
   const found = options.subscriptions === true ? yield* subscriptions(accounts, subject) : [];
-  const tags = new Map<Account, string>();
   return {
     server_id: state.engine.options.serverId,
     now: dated(state, state.now),
@@ -57,12 +56,7 @@ export function* subsz(state: MonitorState, options: SubszOptions = {}): Task<Js
     offset,
     limit,
     subscriptions_list: omit(
-      yield* gather(found.slice(offset, offset + limit), (sub) => {
-        const { name } = sub.account;
-        const tag = tags.get(sub.account) ?? (state.account(name)?.nameTag || name);
-        tags.set(sub.account, tag);
-        return entry(sub, name, tag);
-      }),
+      yield* gather(found.slice(offset, offset + limit), entry),
     ),
   };
 }
@@ -112,10 +106,10 @@ function compareSubscriptions(a: Subscription, b: Subscription): number {
 
 const compareTexts = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
-function entry(sub: Subscription, account: string, tag: string): JsonObject {
+function entry(sub: Subscription): JsonObject {
   return {
-    account: omit(account),
-    account_tag: omit(tag),
+    account: omit(sub.account.name),
+    account_tag: omit(sub.account.nameTag),
     subject: latin1ToUtf8(sub.subject),
     qgroup: omit(latin1ToUtf8(sub.queue)),
     sid: latin1ToUtf8(sub.sid),

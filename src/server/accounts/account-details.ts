@@ -1,5 +1,5 @@
 /** Builds the exports, imports and mappings that `/accountz` shows for a configured account. */
-import type { Options } from "../../config/index.ts";
+import { configuredAccount, type Options } from "../../config/index.ts";
 import {
   hasWildcard,
   type AccountSpec,
@@ -20,7 +20,7 @@ const WHOLE = 100;
 /** Returns null if the account is not defined. */
 export function configuredFacts(options: Options, spec: AccountSpec | null): AccountFacts | null {
   if (spec === null) return null;
-  const configured = options.accounts?.find((account) => account.name === spec.name);
+  const configured = configuredAccount(options, spec.name);
   const isSystem = spec.name === systemAccountOf(options);
   return {
     nameTag: "",

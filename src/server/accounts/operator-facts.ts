@@ -21,6 +21,7 @@ export function accountFacts(
 ): AccountFacts {
   const { view, jwt, since } = loaded;
   const taken = importAndMappingFacts(spec);
+  const valid = new Set(imports);
   const revoked = [...view.revocations].map(([key, at]) => [key, wallTime(at * 1000)] as const);
   return {
     nameTag: view.nameTag,
@@ -36,7 +37,7 @@ export function accountFacts(
     exports: view.exports.map(exportFacts),
     imports: [
       ...taken.imports,
-      ...view.imports.filter((entry) => !imports.includes(entry)).map(refused),
+      ...view.imports.filter((entry) => !valid.has(entry)).map(refused),
     ],
   };
 }

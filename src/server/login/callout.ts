@@ -12,7 +12,7 @@ import {
   type CurveKey,
   encodeBase64Url,
 } from "../../auth/index.ts";
-import type { Options } from "../../config/index.ts";
+import { configuredAccount, type Options } from "../../config/index.ts";
 import { latin1Bytes, utf8ToLatin1, type Millis, type Subscription } from "../../core/index.ts";
 import type { AuthenticationHost } from "./authentication.ts";
 import { onEngine } from "../../runtime/background-errors.ts";
@@ -28,9 +28,9 @@ export interface ServerKeys {
 }
 
 /** Whether a configuration has an account of this name. */
-export function hasAccount({ accounts }: Options, systemAccount: string, name: string): boolean {
+export function hasAccount(options: Options, systemAccount: string, name: string): boolean {
   return (
-    name === "$G" || name === systemAccount || accounts?.some((one) => one.name === name) === true
+    name === "$G" || name === systemAccount || configuredAccount(options, name) !== undefined
   );
 }
 
