@@ -3,28 +3,29 @@
  * messages to standard error. Colours are used only on a terminal.
  */
 import stringWidth from "string-width";
-import { goJson, loggableLines, printable } from "../../../core/index.ts";
+import { ByteWriter, goJson, loggableLines, printable, utf8ToLatin1 } from "../../../core/index.ts";
 import { styleText } from "node:util";
 
 export { binaryBytes as bytes, commas } from "../../../core/index.ts";
 
 /** The results that wait for one shared write, or null. */
-let held: Uint8Array[] | null = null;
+let held: ByteWriter | null = null;
 
 /** Writes a result to standard output, as it is. */
 export function out(data: string | Uint8Array): void {
   if (held === null) process.stdout.write(data);
-  else held.push(typeof data === "string" ? Buffer.from(data) : data);
+  else if (typeof data === "string") held.text(utf8ToLatin1(data));
+  else held.put(data);
 }
 
 /** Joins the results of the current synchronous work into one write, since each is a system call. */
 export function holdOutput(): void {
   if (held === null) queueMicrotask(releaseOutput);
-  held ??= [];
+  held ??= new ByteWriter();
 }
 
 function releaseOutput(): void {
-  if (held !== null) process.stdout.write(Buffer.concat(held));
+  if (held !== null) process.stdout.write(held.written());
   held = null;
 }
 
