@@ -2,7 +2,7 @@
  * Encodes monitoring JSON as nats-server does: members in the given order, optional zero values
  * omitted, and `<`, `>` and `&` escaped. Large values are encoded in chunks.
  */
-import { goJson, type Task } from "../core/index.ts";
+import { goJson } from "../core/index.ts";
 
 export type Json =
   | string
@@ -16,7 +16,7 @@ export type Json =
 export type JsonObject = { readonly [name: string]: Json | undefined };
 
 /** The number of items of a `LazyList` between two pauses. */
-const MADE_AT_ONCE = 4;
+const MADE_AT_ONCE = 16;
 
 /**
  * A list whose items are made while they are encoded. Thousands of finished items would outlive the
@@ -30,12 +30,14 @@ export class LazyList {
     this.items = items;
   }
 
-  static of<T>(sources: readonly T[], make: (source: T) => Task<Json>): LazyList {
+  /** A list that is known to be short is made at once, so that it can share a chunk with its neighbours. */
+  static of<T>(sources: Iterable<T>, make: (source: T) => Json, length = Infinity): Json {
+    if (length <= ITEMS_AT_ONCE) return [...sources].map((source) => make(source));
     return new LazyList(function* () {
-      for (const [at, source] of sources.entries()) {
-        const item = yield* make(source) as Generator<undefined, Json>;
-        yield item;
-        if (at % MADE_AT_ONCE === MADE_AT_ONCE - 1) yield;
+      let made = 0;
+      for (const source of sources) {
+        yield make(source);
+        if (++made % MADE_AT_ONCE === 0) yield;
       }
     });
   }

@@ -1,7 +1,6 @@
 /** `/connz`: clients and leaf links, open or closed, filtered, sorted and paged. */
 import {
   collide,
-  each,
   type Engine,
   gather,
   isValidLiteral,
@@ -10,6 +9,7 @@ import {
   type Latin1,
   latin1ToUtf8,
   type Link,
+  type Millis,
   some,
   sorted,
   utf8ToLatin1,
@@ -105,21 +105,33 @@ export function* connz(state: MonitorState, options: ConnzOptions = {}): Task<Js
   }
   const all = yield* candidates(state, options, filter);
   const found = yield* gather(all, (one) =>
-    (cid === 0 || one.cid === cid) &&
-    (user === "" || one.authorizedUser === user) &&
-    (mqttClient === "" || one.mqttClient === mqttClient)
+    (cid === 0 || cidOf(one) === cid) &&
+    (user === "" || snapshotOf(one).authorizedUser === user) &&
+    (mqttClient === "" || snapshotOf(one).mqttClient === mqttClient)
       ? one
       : undefined,
   );
-  const inOrder = yield* sorted(found, compareBy(sort, state.now));
+  const inOrder = yield* ordered(found, sort, state.now);
   const shown = inOrder.slice(page.offset, page.offset + page.limit);
   return {
     server_id: state.engine.options.serverId,
     ...head,
     num_connections: shown.length,
     total: found.length,
-    connections: LazyList.of(shown, (one) => connection(one, state, options)),
+    connections: LazyList.of(shown, (one) => connection(snapshotOf(one), state, options)),
   };
+}
+
+/** An open link, or a snapshot. Thousands of snapshots at once would cause full garbage collections. */
+type Listed = Link | ConnectionSnapshot;
+
+const cidOf = (one: Listed): number => ("cid" in one ? one.cid : one.id);
+const snapshotOf = (one: Listed): ConnectionSnapshot => ("cid" in one ? one : snapshotLink(one));
+
+/** Other values than the cid can change meanwhile, so a sort by them needs the snapshots first. */
+function* ordered(all: readonly Listed[], sort: ConnzSort, now: Millis): Task<Listed[]> {
+  if (sort === "cid") return yield* sorted(all, (a, b) => cidOf(a) - cidOf(b));
+  return yield* sorted(yield* gather(all, snapshotOf), compareBy(sort, now));
 }
 
 function sortOf(options: ConnzOptions): ConnzSort {
@@ -137,16 +149,10 @@ function* candidates(
   state: MonitorState,
   options: ConnzOptions,
   filter: Latin1,
-): Task<ConnectionSnapshot[]> {
-  const { account = "", cid = 0, state: which = "open" } = options;
-  const list: ConnectionSnapshot[] = [];
+): Task<Listed[]> {
+  const { account = "", state: which = "open" } = options;
+  const list: Listed[] = which === "closed" ? [] : yield* openLinks(state.engine, account, filter);
   const isWanted = overlapping(filter);
-  if (which !== "closed") {
-    const links = yield* openLinks(state.engine, account, filter);
-    yield* each(links, (link) => {
-      if (cid === 0 || cid === link.id) list.push(snapshotLink(link));
-    });
-  }
   if (which !== "open") {
     for (const one of state.closed.entries) {
       yield;
@@ -187,22 +193,23 @@ function overlapping(filter: Latin1): (sub: { readonly subject: Latin1 }) => boo
 }
 
 /** The JSON for one connection. */
-function* connection(
+function connection(
   one: ConnectionSnapshot,
   state: Pick<MonitorState, "engine" | "now">,
   options: ConnzOptions,
-): Task<JsonObject> {
+): JsonObject {
   const until = one.stop ?? state.now;
   const { tls } = one;
   const auth = options.auth === true ? one : null;
   const detail = options.subscriptionsDetail === true;
+  const { subscriptions, subscriptionCount: count } = one;
   const subjects =
     options.subscriptions === true && !detail
-      ? yield* gather(one.subscriptions, (sub) => latin1ToUtf8(sub.subject))
-      : [];
+      ? LazyList.of(subscriptions, (sub) => latin1ToUtf8(sub.subject), count)
+      : undefined;
   const details = detail
-    ? yield* gather(one.subscriptions, (sub) => subscriptionDetail(sub, one))
-    : [];
+    ? LazyList.of(subscriptions, (sub) => subscriptionDetail(sub, one), count)
+    : undefined;
   return {
     cid: one.cid,
     kind: one.kind,

@@ -1,7 +1,6 @@
 /** Long answers are made piece by piece, and are the same bytes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { atOnce } from "../../../src/core/contract/task.ts";
 import { LazyList } from "../../../src/monitoring/json.ts";
 import { encodeJson, type Json, jsonPieces } from "../../../src/monitoring/index.ts";
 
@@ -34,7 +33,7 @@ test("a lazy list has the JSON of its items, and makes each only shortly before 
   for (const length of [0, 1, 1000]) {
     const rows = Array.from({ length }, (_, cid) => ({ cid, subs: list(cid % 300, String) }));
     let made = 0;
-    const lazy = LazyList.of(rows, (row) => atOnce(() => (made++, row)));
+    const lazy = LazyList.of(rows, (row) => (made++, row));
     for (const indent of [0, 2]) {
       let text = "";
       made = 0;
