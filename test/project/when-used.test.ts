@@ -39,6 +39,16 @@ test("a listed module loads once, at its first use", async () => {
   deepEqual(loaded, ["node:net", "node:zlib"]);
 });
 
+test("a bundled package loads a listed module when it reads a member", () => {
+  const code = 'const dns = require("node:dns");\nexports.run = () => dns.lookup();';
+  const loaded: string[] = [];
+  const require = (id: string) => (loaded.push(id), { lookup: () => "found" });
+  const exports = { run: () => "" };
+  runInNewContext(whenUsed(["node:dns"]).transform.handler(code), { exports, require });
+  deepEqual(loaded, []);
+  deepEqual([exports.run(), loaded], ["found", ["node:dns"]]);
+});
+
 test("the build fails if a listed module is never matched", async () => {
   await rejects(bundled(["node:zlib", "node:tls"]), /found no require\(\) of node:tls:/);
 });
