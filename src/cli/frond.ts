@@ -33,4 +33,6 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 });
 const args = process.argv.slice(2);
 // The bundled command is CommonJS, which has no top-level await.
-void load(verbOf(args)).then(({ run }) => run(args)).then((code) => process.exit(code));
+void load(verbOf(args))
+  .then(({ run }) => run(args))
+  .then((code) => process.exit(code));

@@ -1,4 +1,4 @@
-/** The verbs that scripts run for each message start without the server's code. */
+/** The verbs that scripts run for each message or user start without the server's code. */
 import { match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ function run(...words: string[]): { stdout: string; bytes: number } {
 }
 
 test("a client verb loads little code, also after a global flag", () => {
-  for (const verb of ["pub", "subscribe", "req", "reply", "rtt"]) {
+  for (const verb of ["pub", "subscribe", "req", "reply", "rtt", "auth"]) {
     const { stdout, bytes } = run("--user", "fleet", verb, "--help");
     match(stdout, new RegExp(`^Usage: frond ${verb}`));
     ok(bytes < MAX_LOADED_BYTES, `${verb} loads ${bytes} bytes`);

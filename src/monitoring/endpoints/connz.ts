@@ -145,11 +145,7 @@ function sortOf(options: ConnzOptions): ConnzSort {
 }
 
 /** Selects connections by state, account and subject. The caller applies the other filters. */
-function* candidates(
-  state: MonitorState,
-  options: ConnzOptions,
-  filter: Latin1,
-): Task<Listed[]> {
+function* candidates(state: MonitorState, options: ConnzOptions, filter: Latin1): Task<Listed[]> {
   const { account = "", state: which = "open" } = options;
   const list: Listed[] = which === "closed" ? [] : yield* openLinks(state.engine, account, filter);
   const isWanted = overlapping(filter);

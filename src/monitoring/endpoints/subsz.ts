@@ -55,9 +55,7 @@ export function* subsz(state: MonitorState, options: SubszOptions = {}): Task<Js
     total: found.length,
     offset,
     limit,
-    subscriptions_list: omit(
-      yield* gather(found.slice(offset, offset + limit), entry),
-    ),
+    subscriptions_list: omit(yield* gather(found.slice(offset, offset + limit), entry)),
   };
 }
 

@@ -35,10 +35,7 @@ export function accountFacts(
     revokedUsers: new Map(revoked),
     mappings: taken.mappings,
     exports: view.exports.map(exportFacts),
-    imports: [
-      ...taken.imports,
-      ...view.imports.filter((entry) => !valid.has(entry)).map(refused),
-    ],
+    imports: [...taken.imports, ...view.imports.filter((entry) => !valid.has(entry)).map(refused)],
   };
 }
 

@@ -29,9 +29,7 @@ export interface ServerKeys {
 
 /** Whether a configuration has an account of this name. */
 export function hasAccount(options: Options, systemAccount: string, name: string): boolean {
-  return (
-    name === "$G" || name === systemAccount || configuredAccount(options, name) !== undefined
-  );
+  return name === "$G" || name === systemAccount || configuredAccount(options, name) !== undefined;
 }
 
 export class Callout implements CalloutWorld {
