@@ -176,7 +176,7 @@ export class Lifecycle {
     server.unauthenticated.close();
     // The links are still open, so that publishers get their last acknowledgements.
     await server.jetstream.stop();
-    server.authentication.operator?.stop();
+    server.authentication.stop();
     await this.#monitoring.close();
     server.drive(() => {
       for (const link of server.engine.links.values()) server.engine.close(link, "Server Shutdown");

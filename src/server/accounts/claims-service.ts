@@ -99,6 +99,8 @@ export class ClaimsResponder {
     for (const timer of this.#timers) timer.cancel();
     for (const sub of this.#subscriptions) this.#host.engine.removeSubscription(sub);
     this.#subscriptions.length = 0;
+    // A later lookup fails at once, so that its timer cannot keep the process alive.
+    this.#link = null;
     for (const { answer } of this.#lookups.values()) answer(null);
     this.#store?.syncs.flush?.();
   }

@@ -75,6 +75,12 @@ export class Authentication {
     await this.operator?.prepare();
   }
 
+  /** Ends the waits for an auth callout and for accounts. */
+  stop(): void {
+    this.#callout?.stop();
+    this.operator?.stop();
+  }
+
   /** The admission table of the current authenticator. */
   get admissions(): AdmissionTable {
     return (this.#admissions ??= admissionTable(this.#host.options, this.program.check !== null));

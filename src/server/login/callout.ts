@@ -42,6 +42,8 @@ export class Callout implements CalloutWorld {
   readonly #inbox: string;
   /** The callout accounts in which the inbox is already subscribed. */
   readonly #listening = new Map<string, Subscription>();
+  /** Cancels the timer of each open request. Null once the server has stopped. */
+  #timers: Set<() => void> | null = new Set();
 
   constructor(base: CalloutBase, host: AuthenticationHost, keys: ServerKeys) {
     this.#host = host;
@@ -92,8 +94,21 @@ export class Callout implements CalloutWorld {
   }
 
   startTimer(delay: Millis, fire: () => void): () => void {
-    const timer = new Timer(onEngine(this.#host, fire)).after(delay);
-    return () => timer.cancel();
+    const cancel = (): void => {
+      timer.cancel();
+      this.#timers?.delete(cancel);
+    };
+    const timer = new Timer(() => {
+      cancel();
+      onEngine(this.#host, fire)();
+    });
+    if (this.#timers?.add(cancel) !== undefined) timer.after(delay);
+    return cancel;
+  }
+
+  stop(): void {
+    for (const cancel of this.#timers ?? []) cancel();
+    this.#timers = null;
   }
 
   /** Removes the inbox from an account that was deleted. */
