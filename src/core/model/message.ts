@@ -83,3 +83,9 @@ export function replyOf({ bytes, replyStart, replyEnd }: Message): Latin1 {
     lastReply = latin1(bytes, replyStart, replyEnd);
   return lastReply;
 }
+
+/** Whether a spool may have sent the message. A spool gives an ID to each message that has room for one. */
+export function mayBeSpooled({ bytes, payloadStart, headerLength }: Message): boolean {
+  if (headerLength === 0) return false;
+  return latin1(bytes, payloadStart, payloadStart + headerLength).includes("\nNats-Msg-Id:");
+}

@@ -14,6 +14,7 @@ import type { StorageHost } from "../../storage/index.ts";
 import { AccountBus, type BusContext } from "./bus.ts";
 import { Congestion } from "./congestion.ts";
 import { HandlerScheduler } from "./scheduler.ts";
+import { StreamPongs } from "./stream-pongs.ts";
 
 export class EngineHost implements Host, StorageHost, BusContext {
   readonly engine: Engine;
@@ -21,6 +22,7 @@ export class EngineHost implements Host, StorageHost, BusContext {
   readonly scheduler: HandlerScheduler;
   readonly sender: Sender;
   readonly congestion: Congestion;
+  readonly pongs: StreamPongs;
   readonly #buses = new Map<Account, AccountBus>();
 
   constructor(engine: Engine, clock: () => Millis) {
@@ -29,6 +31,8 @@ export class EngineHost implements Host, StorageHost, BusContext {
     this.scheduler = new HandlerScheduler(engine, this.port, clock);
     this.sender = new Sender(engine, this.port);
     this.congestion = new Congestion(this.port, this.scheduler, () => engine.options.maxPending);
+    this.pongs = new StreamPongs(this.port, this.scheduler);
+    engine.hooks.holdsLeafPong = (link, send) => this.pongs.hold(link, send);
   }
 
   get hashKey(): HashKey {

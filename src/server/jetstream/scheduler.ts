@@ -1,11 +1,12 @@
 /** JetStream's clock and timers, and the rule for when a received message is handled. */
-import type {
-  Engine,
-  FeaturePort,
-  Millis,
-  Origin,
-  Timer as EngineTimer,
-  WallTime,
+import {
+  type Engine,
+  type FeaturePort,
+  Message,
+  type Millis,
+  type Origin,
+  type Timer as EngineTimer,
+  type WallTime,
 } from "../../core/index.ts";
 import type { Inbound, Timer } from "../../jetstream/index.ts";
 import { ForeignReplies } from "./foreign-replies.ts";
@@ -20,6 +21,7 @@ const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 /** The queue has its own time slice, because the input that filled it may have used up the turn. */
 const QUEUE_SLICE: Millis = 10;
 const MESSAGES_PER_CHECK = 16;
+const NO_MESSAGE = new Message();
 
 /** Each consumer has several timers that may never be set, so the engine's is made on first use. */
 class LazyTimer implements Timer {
@@ -113,6 +115,11 @@ export class HandlerScheduler {
     this.sender = source;
     this.#port.run(this.#handleReceived);
     this.sender = this.#recipient = null;
+  }
+
+  /** Runs `task` when the messages that have been received so far are handled. */
+  afterReceived(task: () => void): void {
+    this.receive({ handle: task }, NO_MESSAGE, null);
   }
 
   readonly #handleReceived = (): void =>

@@ -1,0 +1,73 @@
+/** A spool that gets no answer from a stream removes a message only after that stream has synced it. */
+import { equal, ok } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { MINUTE, SECOND } from "../site.ts";
+import { clock, run, runUntil } from "../virtual-time.ts";
+import { Chain, type ChainOptions } from "./chain.ts";
+
+const { NodeDisk } = await import("../../../../src/storage/node/node-disk.ts");
+
+const SYNC_TIME = 900;
+
+/** Slows the syncs of the hub's messages, and keeps the files that a power cut would leave. */
+function watchSyncs(t: TestContext, chain: Chain): { copy: string; count: number } {
+  const synced = { copy: chain.copy("hub"), count: 0 };
+  t.mock.method(NodeDisk.prototype, "sync", (path: string, done: (error: null) => void) => {
+    if (!/\/T-[^/]*\/[^/]*\.log$/.test(path)) return void clock.after(1, () => done(null));
+    const copy = chain.copy("hub");
+    synced.count++;
+    clock.after(SYNC_TIME, () => {
+      synced.copy = copy;
+      done(null);
+    });
+  });
+  return synced;
+}
+
+const messagesOf = async (chain: Chain): Promise<number> =>
+  (await chain.at("hub").api("STREAM.INFO.T")).state.messages;
+
+const edge = (permissions = ""): string => `users: [{ user: edge, password: p ${permissions} }]`;
+const NO_INBOX = ', permissions { subscribe: ["commands.>"] }';
+const APP = "jetstream: enabled, users: [{ user: app, password: p }]";
+
+const CASES: Record<string, ChainOptions> = {
+  no_ack: { stream: { no_ack: true } },
+  "no_ack behind a site": { stream: { no_ack: true }, site: "queue" },
+  "confirm: hub": { spool: "confirm: hub" },
+  "a stream import": {
+    login: "edge:p",
+    hub: `accounts { A { ${APP}, imports: [{ stream { account: B, subject: "t.>" } }] }
+      B { ${edge()}, exports: [{ stream: "t.>" }] } }`,
+  },
+  "a service import without an inbox": {
+    login: "edge:p",
+    hub: `accounts { A { ${APP}, exports: [{ service: "t.>" }] }
+      B { ${edge(NO_INBOX)}, imports: [{ service { account: A, subject: "t.>" } }] } }`,
+  },
+};
+
+for (const [name, options] of Object.entries(CASES))
+  test(`a power cut of the hub loses nothing that has left the spool (${name})`, async (t) => {
+    const chain = await Chain.start(t, options);
+    const synced = watchSyncs(t, chain);
+    for (const count of [1, 3000, 20]) {
+      chain.publish(count);
+      await run(100);
+      ok(await runUntil(() => chain.spoolOf("device")?.queue.count === 0, MINUTE));
+      await chain.restart("hub", SECOND, synced.copy);
+      equal(await messagesOf(chain), chain.published);
+      await run(MINUTE);
+    }
+  });
+
+test("messages of a leaf node that are not spooled start no sync at once", async (t) => {
+  const chain = await Chain.start(t, { stream: { subjects: ["live.>"] } });
+  const synced = watchSyncs(t, chain);
+  for (let round = 0; round < 4; round++) {
+    chain.publish(300, ["live.a"]);
+    await run(SECOND);
+  }
+  equal(synced.count, 0);
+  equal(await messagesOf(chain), 1200);
+});
