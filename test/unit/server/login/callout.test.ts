@@ -141,6 +141,19 @@ slowTest("a login is refused when the callout times out", async (t) => {
   assert.equal(log.filter((line) => line === text).length, 2);
 });
 
+test("a stop cancels the timer of an open callout", async (t) => {
+  const timers = () => process.getActiveResourcesInfo().filter((name) => name === "Timeout").length;
+  const before = timers();
+  const { server } = await start(t, new Service().options(false));
+  const service = dialPlain(t, server.inner.clientPort);
+  service.send('CONNECT {"user":"auth","pass":"auth"}\r\nSUB $SYS.REQ.USER.AUTH 1\r\nPING\r\n');
+  await service.until(/PONG/);
+  await login(t, server, "alice");
+  await service.until(/MSG/);
+  await server.stop();
+  assert.ok(timers() <= before);
+});
+
 test("users placed into the service's account see neither callout requests nor responses", async (t) => {
   const service = new Service();
   const { server } = await start(t, service.options(false));
