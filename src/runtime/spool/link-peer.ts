@@ -106,7 +106,10 @@ export class LinkPeer implements Peer {
   room(): number {
     if (!this.isReady) return 0;
     const room = roomForRelay(this.#engine, this.link, this.#isUrgent);
-    return Math.min(room, this.#shared.siteWindow?.room(this.#isUrgent) ?? room);
+    const { siteWindow, fed } = this.#shared;
+    return siteWindow === null || fed !== null
+      ? room
+      : Math.min(room, siteWindow.room(this.#isUrgent));
   }
 
   judge(record: SpoolRecord, stored = record): Verdict {
@@ -117,6 +120,8 @@ export class LinkPeer implements Peer {
 
   send(record: SpoolRecord, reply: Reply, mark: string): boolean {
     const shared = this.#shared;
+    // The site recognises a message that is only for its subscribers by the reply subject.
+    if (reply === "none" && shared.fed !== null) reply = "first";
     if (shared.seenAtSite?.has(record.seq) === true && shared.hasInbox) {
       if (reply === "none") reply = "first";
       mark = UPLINK_ONLY_MARK + mark;

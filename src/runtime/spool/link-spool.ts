@@ -348,13 +348,13 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   /** Starts again as on a new link, whose new inbox gets no answers to earlier batches. */
-  #resend({ link, onward, seenAtSite, siteWindow }: SpoolLink): void {
-    const { queue, flying } = this.spool;
+  #resend(before: SpoolLink): void {
+    const { link, onward, siteWindow } = before;
+    const seen = before.collectSeen();
     this.connect(link);
     if (this.#peer !== null && onward?.hasOverflowed === true)
       this.#peer.siteWindow = new SiteWindow(link, onward, siteWindow);
-    const seen = [...(seenAtSite ?? []), ...flying].filter((seq) => queue.has(seq));
-    if (seen.length > 0) this.#peer?.replay(new Set(seen));
+    if (!seen.isEmpty) this.#peer?.replay(seen);
   }
 
   /** A hub may send its permissions after the handshake, and change them later. */

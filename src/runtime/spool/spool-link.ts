@@ -33,6 +33,7 @@ import { queueMicrotask } from "../../transports/timers.ts";
 import type { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { Inbox, inboxRuleFor } from "./inbox.ts";
+import { SeenAtSite } from "./seen-at-site.ts";
 import type { SiteWindow } from "./site-window.ts";
 import type { SpoolServer } from "./slot.ts";
 
@@ -92,8 +93,8 @@ export class SpoolLink implements HubLink {
   /** The link's messages in both directions that are the spool's, and the size of the incoming ones. */
   ownMessages = 0;
   #ownBytesIn = 0;
-  /** The messages that a site's subscribers have got, and that its uplinks may lack. */
-  seenAtSite: ReadonlySet<number> | null = null;
+  seenAtSite: SeenAtSite | null = null;
+  fed: SeenAtSite | null = null;
   /** Set from an overflow at the site until the spool is empty. */
   siteWindow: SiteWindow | null = null;
   #resends: number;
@@ -142,7 +143,12 @@ export class SpoolLink implements HubLink {
 
   /** Whether the site has asked for the unconfirmed messages, or has an uplink that no trial has seen. */
   get mustResend(): boolean {
-    const { onward } = this;
+    const { onward, fed } = this;
+    if (
+      fed !== null &&
+      (this.#owner.spool.settings.confirm !== "auto" || onward?.resends !== this.#resends)
+    )
+      return true;
     if (onward === null) return false;
     this.#wasDown ||= onward.isDown;
     if (onward.resends === this.#resends) return false;
@@ -150,8 +156,17 @@ export class SpoolLink implements HubLink {
     return this.#wasDown || !this.#owner.spool.isIdle;
   }
 
+  /** All messages that the site's subscribers have got so far, including those in flight. */
+  collectSeen(): SeenAtSite {
+    const { queue, flying } = this.#owner.spool;
+    const seen = this.fed ?? this.seenAtSite ?? new SeenAtSite();
+    seen.prune((from) => queue.log.index.next(from));
+    for (const seq of flying) seen.add(seq);
+    return seen;
+  }
+
   /** Tells the site how to recognise the messages that only its uplinks must get. */
-  replay(seen: ReadonlySet<number>): void {
+  replay(seen: SeenAtSite): void {
     if (this.#inbox === null) return;
     this.seenAtSite = seen;
     const prefix = JSON.stringify(this.#inbox.prefix + UPLINK_ONLY_MARK);
@@ -405,9 +420,24 @@ export class SpoolLink implements HubLink {
 
   #askSite(onward: NonNullable<LeafState["onward"]>): void {
     const { spool } = this.#owner;
+    if (onward.isDown || onward.isStalled) this.#feedIfHeldUp(onward.kind);
     if (spool.queue.count === 0) this.siteWindow = this.seenAtSite = null;
     if (this.siteWindow?.needsPong === true) this.askToConfirm(true);
     if (spool.awaitsSite || this.siteWindow !== null) askOnward(this.engine, this.link, onward);
+  }
+
+  /**
+   * The site's subscribers must not wait for answers that cannot come. The spool then sends its messages
+   * for them alone, until the site asks for all of them again. A site with a spool sends receipts instead.
+   */
+  #feedIfHeldUp(kind: UplinkKind): void {
+    const { spool } = this.#owner;
+    if (this.fed !== null || kind !== "queue" || spool.settings.confirm !== "auto") return;
+    if (!this.hasInbox || spool.isStopping || !spool.isHeldUp) return;
+    this.fed = this.collectSeen();
+    const prefix = JSON.stringify(this.useInbox().prefix);
+    sendOnward(this.engine, this.link, "feed", `,"reply_prefix":${prefix}`);
+    spool.run();
   }
 
   #readRules(): void {

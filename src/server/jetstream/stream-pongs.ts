@@ -3,7 +3,13 @@
  * waits until the streams have committed the spooled messages whose answers may not return.
  * Other messages make no PONG wait, and so start no sync.
  */
-import { type FeaturePort, isOpen, type Link, mayBeSpooled, type Message } from "../../core/index.ts";
+import {
+  type FeaturePort,
+  isOpen,
+  type Link,
+  mayBeSpooled,
+  type Message,
+} from "../../core/index.ts";
 import type { Capturer } from "../../jetstream/index.ts";
 import type { HandlerScheduler } from "./scheduler.ts";
 

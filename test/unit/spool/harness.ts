@@ -46,6 +46,7 @@ export class PlainLink implements HubLink {
   isClustered = false;
   readonly uplink = "";
   readonly isUplinkDown = false;
+  readonly fed = null;
   hasInbox = false;
   interestKey = 0;
   pace = 1000;

@@ -6,9 +6,14 @@
  *    node then sends all that is unconfirmed again. This needs no question. If a queue has dropped
  *    the messages, the word is `overflow`, and the leaf node sends fewer at a time.
  * 2. Nothing yet, while an uplink has unconfirmed or lost messages of the link, or is starting and
- *    has no spool. If all uplinks fail meanwhile, it says `paused`, which confirms nothing.
+ *    has no spool. If all uplinks fail meanwhile, it says `paused`, and if their hubs fall silent,
+ *    `stalled`. Neither confirms anything.
  * 3. `down`, if all uplinks are down. No stream behind them can answer.
  * 4. Otherwise `confirmed`.
+ *
+ * A spooled message also counts as lost if it arrives while all uplinks are down, no uplink has a spool, and
+ * the hub may want it. So does all that follows the word `feed`, with which a leaf node goes on sending for
+ * the site's own subscribers. The site does not queue those messages.
  *
  * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
  */
@@ -20,13 +25,16 @@ import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { Downlink, type Uplink, type UplinkKind } from "../../model/link/onward.ts";
-import { type Message, subjectOf } from "../../model/message.ts";
+import { mayBeSpooled, type Message, subjectOf } from "../../model/message.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { LinksHost } from "../host.ts";
 import { askOnward, sendOnward } from "../../runtime/output/onward.ts";
+import { HubInterest } from "./hub-interest.ts";
 
 /** No event reports that a remote has failed or was removed, so waiting links are checked this often. */
 const CHECK_INTERVAL: Millis = 250;
+/** A hub has stalled if a PING is open and nothing has arrived for this long, plus two round trips. */
+const STALL_TIME: Millis = 2000;
 const MAX_PREFIX = 256;
 const MAX_WAITS = 64;
 
@@ -40,7 +48,28 @@ const reachesHub = ({ link }: Uplink): boolean =>
 const hasProgress = ({ leaf }: Link): boolean =>
   leaf?.downlink?.waits.some((isOver) => isOver()) === true;
 
+function isStalled({ link }: Uplink, now: Millis): boolean {
+  if (!isReady(link)) return true;
+  const { window, line } = link.paced as PacedOutput;
+  return Math.min(window.silence(now), now - link.lastByte) > STALL_TIME + 2 * line.roundTrip;
+}
+
+/** HOT PATH. */
+function hasReplyPrefix({ bytes, replyStart, replyEnd }: Message, prefix: string): boolean {
+  const end = replyStart + prefix.length;
+  return prefix !== "" && end <= replyEnd && isText(prefix, bytes, replyStart, end);
+}
+
+/** Whether a receiver may lack a message that the site has had before. */
+const takesReplay = ({ link }: Subscription): boolean =>
+  link.leaf === null ? link.kind !== KIND_CLIENT && link.route === null : link.leaf.isUplink;
+
+/** A further site whose own uplink is down has subscribers too, and queues nothing. */
+const takesFeed = ({ link: { leaf } }: Subscription): boolean =>
+  leaf?.isUplink !== true || leaf.onward?.isDown === true;
+
 export class Downlinks {
+  readonly hubInterest = new HubInterest();
   readonly #engine: LinksHost;
   readonly #waiting = new Set<Link>();
   #timer: Timer | null = null;
@@ -63,34 +92,48 @@ export class Downlinks {
     const isNew = leaf.downlink === null;
     const downlink = (leaf.downlink ??= new Downlink());
     if (isNew) downlink.known = readyIds(this.#uplinksOf(link));
-    if (fields.string("uplink") === "replay") {
-      const prefix = fields.string("reply_prefix");
-      downlink.replayPrefix = prefix.length <= MAX_PREFIX ? prefix : "";
-      return;
-    }
+    const [word, text] = [fields.string("uplink"), fields.string("reply_prefix")];
+    const prefix = text.length <= MAX_PREFIX ? text : "";
+    if (word === "replay") return void (downlink.replayPrefix = prefix);
     // A question that has crossed a `resend` is replaced, but its messages still count.
     const added = downlink.used.splice(0).map((uplink) => this.#waitFor(uplink, downlink));
     downlink.waits = downlink.waits.concat(added);
     downlink.isLost ||= downlink.waits.splice(MAX_WAITS).length > 0;
-    downlink.question = fields.int("question");
+    if (word === "feed")
+      Object.assign(downlink, { feedPrefix: prefix, isFeeding: true, isLost: true });
+    else downlink.question = fields.int("question");
     this.#review(link);
   }
 
   /** An uplink has registered, or has had an answer. `isNew`: its first PONG, or a `resend`. */
   uplinkChanged(uplink: Link, isNew: boolean): void {
+    if (isNew) this.hubInterest.answered(uplink);
     if (isNew || !isReady(uplink)) for (const link of uplink.account.leaves) this.#review(link);
     // A busy uplink has many PONGs while thousands of links wait, and each confirms only a few.
     else for (const link of [...this.#waiting].filter(hasProgress)) this.#review(link);
   }
 
-  /** HOT PATH. The receivers of a message from this link, without those that have had it before. */
-  receiversOf(link: Link, prefix: string, m: Message, match: Match): Match {
-    const end = m.replyStart + prefix.length;
-    if (end > m.replyEnd || !isText(prefix, m.bytes, m.replyStart, end)) return match;
-    const lacks = ({ link: to }: Subscription): boolean =>
-      to.leaf === null ? to.kind !== KIND_CLIENT && to.route === null : to.leaf.isUplink;
-    const subs = link.account.sublist.match(subjectOf(m), []).filter(lacks);
+  /** HOT PATH. The receivers of a message from this link, without those that get it at another time. */
+  receiversOf(link: Link, downlink: Downlink, m: Message, match: Match): Match {
+    if (!downlink.isLost && downlink.uplink?.state !== "active")
+      this.#checkUplinks(link, downlink, m);
+    const isReplay = hasReplyPrefix(m, downlink.replayPrefix);
+    const isFeed = hasReplyPrefix(m, downlink.feedPrefix);
+    if (!isReplay && !isFeed) return match;
+    const subs = link.account.sublist
+      .match(subjectOf(m), [])
+      .filter((sub) => (!isReplay || takesReplay(sub)) && (!isFeed || takesFeed(sub)));
     return new Match(buildResult([partOf(subs)], this.#engine.output.pool), null);
+  }
+
+  /** An uplink that is down has no interest, so routing cannot notice that its hub misses a message. */
+  #checkUplinks(link: Link, downlink: Downlink, m: Message): void {
+    const uplinks = this.#uplinksOf(link);
+    downlink.uplink = uplinks.find((one) => isReady(one.link))?.link ?? null;
+    if (downlink.uplink !== null || uplinks.length === 0) return;
+    // Such a site spools all subjects that its hub must not miss.
+    if (uplinks.some(({ hasSpool }) => hasSpool)) return;
+    downlink.isLost = mayBeSpooled(m) && this.hubInterest.mayWant(link.account, subjectOf(m));
   }
 
   #review(link: Link): void {
@@ -102,10 +145,9 @@ export class Downlinks {
     for (const { link: uplink } of uplinks)
       if (uplink?.isRegistered === true && !isReady(uplink)) this.#ping(uplink);
     downlink.waits = downlink.waits.filter((isOver) => !isOver());
-    const [isSettled, isUp] = [
-      downlink.waits.length === 0,
-      ready.length > 0 || uplinks.length === 0,
-    ];
+    const isSettled = downlink.waits.length === 0;
+    const isDown = uplinks.length > 0 && !uplinks.some(reachesHub);
+    const isUp = downlink.isFeeding ? !isDown : ready.length > 0 || uplinks.length === 0;
     if (
       ready.some((id) => !downlink.known.includes(id)) ||
       (downlink.isLost && isSettled && isUp)
@@ -113,17 +155,15 @@ export class Downlinks {
       Object.assign(downlink, { known: ready, used: [], waits: [], isLost: false, question: 0 });
       const isFull =
         downlink.hasOverflowed || uplinks.some((one) => one.link?.leaf?.onward?.hasOverflowed);
-      downlink.hasOverflowed = false;
+      downlink.hasOverflowed = downlink.isFeeding = false;
       return sendOnward(this.#engine, link, isFull ? "overflow" : "resend");
     }
-    if (downlink.question === 0) return;
+    if (downlink.question === 0) return downlink.isFeeding ? this.#wait(link) : undefined;
     const isStarting = uplinks.some((one) => one.isStarting && !one.hasSpool && !isReady(one.link));
-    const isDown = uplinks.length > 0 && !uplinks.some(reachesHub);
     if (!isSettled || downlink.isLost || isStarting) {
-      if (isDown && !isStarting && downlink.pausedQuestion !== downlink.question) {
-        downlink.pausedQuestion = downlink.question;
-        sendOnward(this.#engine, link, "paused");
-      }
+      const { now } = this.#engine;
+      if (isDown && !isStarting) this.#tell(link, downlink, "paused");
+      else if (uplinks.every((one) => isStalled(one, now))) this.#tell(link, downlink, "stalled");
       return this.#wait(link);
     }
     sendOnward(
@@ -133,6 +173,12 @@ export class Downlinks {
       `,"question":${downlink.question}`,
     );
     downlink.question = 0;
+  }
+
+  #tell(link: Link, downlink: Downlink, word: "paused" | "stalled"): void {
+    const told = `${word} ${downlink.question}`;
+    if (downlink.told !== told) sendOnward(this.#engine, link, word);
+    downlink.told = told;
   }
 
   #waitFor(uplink: Link, downlink: Downlink): () => boolean {

@@ -14,6 +14,8 @@ export class Onward {
   confirmed: readonly [number, number] = [0, 0];
   /** The site had no uplink when it last spoke, so no stream behind it can answer. */
   isDown = false;
+  /** The site's uplinks were up when it last spoke, but their hubs did not answer. */
+  isStalled = false;
   /** How often the site has asked for all unconfirmed messages again. */
   resends = 0;
   /** The last time was because a queue on the way had overflowed. */
@@ -32,19 +34,25 @@ export class Onward {
 export class Downlink {
   /** The uplinks that have taken messages of this link since its last question. */
   used: Link[] = [];
-  /** An uplink has closed before it confirmed them, or has dropped one. */
+  /** An uplink that was ready when the link's last message arrived. */
+  uplink: Link | null = null;
+  /** A hub may lack a message: its uplink was down, has closed before it confirmed it, or has dropped it. */
   isLost = false;
   hasOverflowed = false;
   /** The number of the open question, or 0. */
   question = 0;
-  /** The last question that was open when the link was told that all uplinks are down. */
-  pausedQuestion = 0;
+  /** What the link was last told while a question stayed open, with that question's number. */
+  told = "";
   /** Each returns whether an uplink has confirmed its part of the question, or never will. */
   waits: (() => boolean)[] = [];
   /** The IDs of the uplinks that were ready when the link was last told to start again. */
   known: readonly string[] = [];
   /** A reply subject that starts with this marks a message that only the uplinks lack. */
   replayPrefix = "";
+  /** A reply subject that starts with this marks a message that the link will send again for the uplinks. */
+  feedPrefix = "";
+  /** The link sends such messages until it is told to start again. */
+  isFeeding = false;
 }
 
 /** One of the remotes through which an account reaches a hub. */

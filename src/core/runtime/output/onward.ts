@@ -28,11 +28,13 @@ export function askOnward(engine: OutputHost, link: Link, onward: Onward): void 
 export function onwardAnswered(onward: Onward, fields: Fields): void {
   const word = fields.string("uplink");
   if (word === "paused") return void (onward.isDown = true);
+  if (word === "stalled") return void (onward.isStalled = true);
   if (word === "resend" || word === "overflow") {
     onward.resends++;
     onward.hasOverflowed = word === "overflow";
   } else if (onward.open === null || fields.int("question") !== onward.asked) return;
   else onward.confirmed = onward.open;
   onward.isDown = word === "down";
+  onward.isStalled = false;
   onward.open = null;
 }

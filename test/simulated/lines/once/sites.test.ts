@@ -1,7 +1,9 @@
 /** `confirm: auto` below a site without a spool, and with a login that has no inbox. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { MINUTE, SECOND } from "../site.ts";
+import type { FrondServer } from "../../../../src/server/server.ts";
+import { slowTest } from "../../../support/slow.ts";
+import { MINUTE, SECOND, stopAll } from "../site.ts";
 import { run, runUntil } from "../virtual-time.ts";
 import { Chain } from "./chain.ts";
 
@@ -179,3 +181,85 @@ for (const isImported of [false, true])
       isImported,
     );
   });
+
+const OUTAGES: Record<string, (chain: Chain) => Promise<void>> = {
+  "the line is cut": async (chain) => chain.cut(),
+  "the site has started without a line": (chain) => {
+    chain.cut();
+    return chain.restart("site", SECOND);
+  },
+  "the hub has stopped": async (chain) => {
+    await stopAll([chain.servers.get("hub") as FrondServer], chain.log);
+    chain.cut();
+    await chain.start("hub");
+  },
+};
+
+for (const [name, outage] of Object.entries(OUTAGES))
+  test(`a stream that is still unknown gets what the site's subscribers got while ${name}`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue" });
+    await outage(chain);
+    const local = chain.at("site").subscribe("t.>");
+    await run(MINUTE);
+    for (let round = 1; round <= 10; round++) {
+      chain.publish(10);
+      await run(200);
+      equal(local.count, chain.published);
+      await run(10 * SECOND);
+    }
+    await chain.expectAllOnce();
+    equal(local.repeats, 0);
+  });
+
+for (const spool of ["", "batch: true"])
+  for (const fault of ["frozen", "down", "frozen midway"])
+    test(`the site's subscribers get a backlog while the hub is ${fault} ${spool}`, async (t) => {
+      const chain = await Chain.start(t, { site: "queue", spool, up: 256 });
+      chain.publish(1);
+      await chain.drain();
+      const local = chain.at("site").subscribe("t.>");
+      chain.cut(chain.lan);
+      chain.publish(8000);
+      await run(SECOND);
+      if (fault === "down") chain.cut();
+      chain.lan.isOn = true;
+      ok(await runUntil(() => local.count > (fault === "frozen midway" ? 100 : 0), MINUTE));
+      chain.wan.pauseHub();
+      const uplink = chain.servers.get("site")?.remotes.all[0]?.link;
+      ok(await runUntil(() => local.count === 8000, 10 * SECOND), `${local.count} have arrived`);
+      chain.publish(10);
+      await run(200);
+      equal(local.count, 8010);
+      // The site has not queued the backlog in front of other devices' messages.
+      ok((uplink?.outMsgs ?? 0) < 5000);
+      chain.wan.resumeHub();
+      await chain.expectAllOnce();
+      equal(local.repeats, 0);
+    });
+
+slowTest("the site's subscribers get more messages than can be in flight", async (t) => {
+  const chain = await Chain.start(t, { site: "queue", up: 100_000 });
+  const local = chain.at("site").subscribe("t.>");
+  chain.cut();
+  await run(SECOND);
+  chain.publish(135_000);
+  ok(await runUntil(() => local.count === 135_000, MINUTE), `${local.count} have arrived`);
+  await chain.drain();
+  equal((await chain.at("hub").api("STREAM.INFO.T")).state.messages, 135_000);
+  equal(local.repeats, 0);
+});
+
+test("a stream that is too busy tells a login without an inbox", async (t) => {
+  const hub = `authorization { users: [{ user: app, password: p },
+    { user: edge, password: p, permissions { publish: ["t.>"], subscribe: ["commands.>"] } }] }`;
+  const jetstream = "max_buffered_msgs: 20";
+  const chain = await Chain.start(t, { hub, jetstream, login: "edge:p", up: 100_000 });
+  chain.publish(1);
+  await chain.drain();
+  chain.publish(500);
+  await chain.expectAllOnce();
+  ok(
+    chain.log.some((line) => line.includes("too many requests")),
+    chain.log.join("\n"),
+  );
+});

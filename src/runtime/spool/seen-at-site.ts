@@ -1,0 +1,27 @@
+const WORD = 30;
+
+/** The messages that a site's subscribers have got, and that its uplinks may lack. Each takes one bit. */
+export class SeenAtSite {
+  readonly #words = new Map<number, number>();
+
+  get isEmpty(): boolean {
+    return this.#words.size === 0;
+  }
+
+  has(seq: number): boolean {
+    return ((this.#words.get(Math.floor(seq / WORD)) ?? 0) & (1 << (seq % WORD))) !== 0;
+  }
+
+  add(seq: number): void {
+    const word = Math.floor(seq / WORD);
+    this.#words.set(word, (this.#words.get(word) ?? 0) | (1 << (seq % WORD)));
+  }
+
+  /** Forgets the words in which no message is stored any more. `next` finds a stored one, or returns 0. */
+  prune(next: (from: number) => number): void {
+    for (const word of this.#words.keys()) {
+      const stored = next(word * WORD);
+      if (stored === 0 || stored >= (word + 1) * WORD) this.#words.delete(word);
+    }
+  }
+}
