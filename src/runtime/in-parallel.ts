@@ -12,8 +12,9 @@ export async function inParallel<T>(
 ): Promise<void> {
   const failures: unknown[] = [];
   let next = 0;
+  const mayBegin = (): boolean => failures.length === 0 || onFailure === "continue";
   const worker = async (): Promise<void> => {
-    while (next < items.length && (failures.length === 0 || onFailure === "continue"))
+    while (next < items.length && mayBegin())
       await work(items[next++] as T).catch((error: unknown) => failures.push(error));
   };
   await Promise.all(Array.from({ length: Math.min(width, items.length) }, worker));
