@@ -13,7 +13,7 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers } from "@nats-io/transport-node";
 import { consumerSettings } from "../../dist/src/fleet/contract/settings.js";
-import { inParallel } from "../../dist/src/office/manager/api.js";
+import { inParallel } from "../../dist/src/runtime/in-parallel.js";
 import { FleetManager } from "../../dist/src/office/manager/index.js";
 import { writeNotes } from "../../dist/src/office/manager/requests/records.js";
 import { freePort, natsSide } from "../lib/servers.mjs";

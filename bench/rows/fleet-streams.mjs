@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers } from "@nats-io/transport-node";
 import { devicePermissions } from "../../dist/src/fleet/contract/names.js";
-import { inParallel } from "../../dist/src/office/manager/api.js";
+import { inParallel } from "../../dist/src/runtime/in-parallel.js";
 import { FleetManager } from "../../dist/src/office/manager/index.js";
 import { freePort, natsSide } from "../lib/servers.mjs";
 
