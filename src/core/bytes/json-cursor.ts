@@ -84,20 +84,20 @@ export class JsonCursor {
     return false;
   }
 
-  /** The name of the member whose value comes next. */
-  name(): string {
-    const name = this.string();
+  /** The name of the member whose value comes next. A caller that does not keep it may raise `maxSlice`. */
+  name(maxSlice = MAX_SLICE): string {
+    const name = this.string(maxSlice);
     this.#next();
     this.#at++;
     return name;
   }
 
-  string(): string {
+  string(maxSlice = MAX_SLICE): string {
     this.#next();
     const start = this.#at;
     this.#passString();
     const inner = this.#text.slice(start + 1, this.#at - 1);
-    if (inner.length <= MAX_SLICE && !inner.includes("\\")) return inner;
+    if (inner.length <= maxSlice && !inner.includes("\\")) return inner;
     const value = JSON.parse(this.#text.slice(start, this.#at)) as string;
     // Escapes can encode lone surrogates, which Go replaces with U+FFFD.
     return value.length < inner.length ? value.replaceAll(/\p{Surrogate}/gu, "\uFFFD") : value;

@@ -94,17 +94,18 @@ export const bool = scalar("bool", false, (json) => {
 
 /** Beyond 2^53 a value is rounded, but it is written within its range. */
 export function integer(name: string, min: bigint, max: bigint): JsonType<number> {
+  const [lowest, highest] = [Number(min), Number(max)];
+  const syntax = min < 0n ? /^-?\d+$/ : /^\d+$/;
   const type = scalar(name, 0, (json) => {
     if (json.kind() !== "number") throw json.fault(name);
     const text = json.literal();
     // A 64-bit integer has at most 20 characters.
-    const isWhole = text.length <= 20 && (min < 0n ? /^-?\d+$/ : /^\d+$/).test(text);
-    if (!isWhole || BigInt(text) < min || BigInt(text) > max) {
-      throw json.fault(name, `number ${text.slice(0, 32)}`);
-    }
-    return Number(text) + 0;
+    const value = text.length <= 20 && syntax.test(text) ? Number(text) + 0 : Number.NaN;
+    if (value > lowest && value < highest) return value;
+    // A value that equals a limit may have been rounded to it.
+    if (!Number.isNaN(value) && BigInt(text) >= min && BigInt(text) <= max) return value;
+    throw json.fault(name, `number ${text.slice(0, 32)}`);
   });
-  const [lowest, highest] = [Number(min), Number(max)];
   return { ...type, write: (value) => (value >= highest ? max : value <= lowest ? min : value) };
 }
 
@@ -212,7 +213,7 @@ export function struct<const M extends Members>(name: string, members: M): JsonS
       if (json.kind() !== "object") throw json.fault(name);
       const values = before as Record<string, unknown>;
       for (json.open(); json.more();) {
-        const key = json.name();
+        const key = json.name(Infinity);
         const entry = exact.get(key) ?? folded.get(fold(key));
         if (entry === undefined) {
           json.unknownMember?.(key);
@@ -239,14 +240,15 @@ export interface JsonRecord<M extends Members> extends JsonType<RecordOf<M>> {
 
 /** A struct whose missing members have their zero values. It is written in the order of `members`. */
 export function record<const M extends Members>(name: string, members: M): JsonRecord<M> {
-  const table = Object.entries(members);
+  // Unoptimised code takes an object apart several times faster than a pair.
+  const table = Object.entries(members).map(([member, type]) => ({ member, type }));
   const sparse = struct(name, members);
   const filled = (values: Record<string, unknown>): RecordOf<M> => {
-    for (const [member, type] of table) values[member] ??= type.zero();
+    for (const { member, type } of table) values[member] ??= type.zero();
     return values as RecordOf<M>;
   };
   // Copies of one template share a hidden class, so reading a config's members stays fast.
-  const template = Object.fromEntries(table.map(([member]) => [member, undefined]));
+  const template = Object.fromEntries(table.map(({ member }) => [member, undefined]));
   return {
     name,
     members,
@@ -255,7 +257,7 @@ export function record<const M extends Members>(name: string, members: M): JsonR
       filled(sparse.read(json, (before ?? { ...template }) as StructOf<M>) ?? {}),
     write(value) {
       const written: Record<string, Json> = {};
-      for (const [member, type] of table) {
+      for (const { member, type } of table) {
         const item = (value as Record<string, unknown>)[member];
         if (type.isOmitted?.(item) !== true) written[member] = toJson(type, item);
       }

@@ -56,15 +56,18 @@ export function writeJson(value: Json): string {
   if (typeof value !== "object" || value === null) return String(value);
   if (value instanceof RawJson) return value.text;
   if (Array.isArray(value)) return `[${value.map(writeJson).join(",")}]`;
-  const entries: Iterable<readonly [string, Json | undefined]> =
-    value instanceof Map ? value : Object.entries(value);
-  // Unlike `join`, `+` does not copy a long member at each level.
   let text = "";
-  for (const [name, member] of entries) {
-    if (member !== undefined)
-      text += `${text === "" ? "" : ","}${goJson(name)}:${writeJson(member)}`;
-  }
+  if (value instanceof Map) {
+    for (const [name, member] of value as ReadonlyMap<string, Json>)
+      text = withMember(text, name, member);
+  } else for (const name in value) text = withMember(text, name, (value as JsonObject)[name]);
   return `{${text}}`;
+}
+
+/** Unlike `join`, `+` does not copy a long member at each level. */
+function withMember(text: string, name: string, member: Json | undefined): string {
+  if (member === undefined) return text;
+  return `${text === "" ? "" : `${text},`}${goJson(name)}:${writeJson(member)}`;
 }
 
 /** For a member that is left out when it is zero, empty or false. */

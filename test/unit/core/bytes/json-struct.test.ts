@@ -159,3 +159,11 @@ slowTest("only K and S have non-ASCII case variants, as in Go", () => {
   }
   assert.deepEqual(folded, ["\u017F", "\u212A"]);
 });
+
+test("an integer is accepted up to its limit, although the next one rounds to the same number", () => {
+  const isRead = (text: string, type = int64) => readStruct(text, type).ok;
+  assert.ok(isRead("9223372036854775807") && isRead("-9223372036854775808"));
+  assert.ok(!isRead("9223372036854775808") && !isRead("-9223372036854775809"));
+  assert.ok(isRead("0", uint8) && isRead("255", uint8));
+  assert.ok(!isRead("256", uint8) && !isRead("-0", uint8) && !isRead("1.0", uint8));
+});
