@@ -14,6 +14,8 @@ export type Task<T = void> = Generator<void, T, void>;
 const STEP = 64;
 /** The number of items sorted in one step. */
 const RUN = 256;
+/** Merging this many items takes fewer comparisons than sorting one run. */
+const MERGED_PER_STEP = 4 * RUN;
 
 /** Runs a task to completion. */
 export function finish<T>(work: Task<T>): T {
@@ -66,28 +68,27 @@ export function* gather<T, R>(
   return made;
 }
 
-/** Returns a stably sorted copy. */
+/** Returns a stably sorted copy. It sorts short runs, and then merges them between two arrays. */
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Task<T[]> {
-  let runs: T[][] = [];
+  let from: T[] = [];
   for (let at = 0; at < items.length; at += RUN) {
-    runs.push(items.slice(at, at + RUN).sort(compare));
+    from.push(...items.slice(at, at + RUN).sort(compare));
     yield;
   }
-  while (runs.length > 1) {
-    const longer: T[][] = [];
-    for (let at = 0; at < runs.length; at += 2)
-      longer.push(yield* merged(runs[at] ?? [], runs[at + 1] ?? [], compare));
-    runs = longer;
+  const { length } = from;
+  let to = length > RUN ? from.slice() : from;
+  for (let width = RUN; width < length; width *= 2) {
+    for (let start = 0; start < length; start += 2 * width) {
+      const middle = Math.min(start + width, length);
+      const end = Math.min(middle + width, length);
+      for (let at = start, left = start, right = middle; at < end; at++) {
+        const isLeft =
+          right === end || (left < middle && compare(from[left] as T, from[right] as T) <= 0);
+        to[at] = from[isLeft ? left++ : right++] as T;
+        if (at % MERGED_PER_STEP === 0) yield;
+      }
+    }
+    [from, to] = [to, from];
   }
-  return runs[0] ?? [];
-}
-
-function* merged<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => number): Task<T[]> {
-  const all: T[] = [];
-  for (let [i, j] = [0, 0]; i + j < a.length + b.length;) {
-    const isFirst = j === b.length || (i < a.length && compare(a[i] as T, b[j] as T) <= 0);
-    all.push((isFirst ? a[i++] : b[j++]) as T);
-    if (all.length % STEP === 0) yield;
-  }
-  return all;
+  return from;
 }

@@ -166,10 +166,9 @@ function* info(call: ApiCall): Work<JsonObject> {
   yield* call.stream().removals.finished();
   const { store } = call.stream();
   const { clusterName, serverName } = call.js.options;
-  const all =
-    request.subjects_filter === "" ? [] : yield* subjectsOf(store, request.subjects_filter);
+  const { all, memberAt } = yield* subjectsOf(store, request.subjects_filter);
   const { items, ...paging } = page(all, request.offset, SUBJECTS_PAGE_SIZE);
-  const subjects = yield* writeItems(items, countMember, ["{", "}"]);
+  const subjects = yield* writeItems(items, memberAt, ["{", "}"]);
   const gaps = request.deleted_details ? yield* store.deleted(MAX_DELETED_DETAILS) : [];
   const deleted = yield* writeItems(gaps, String);
   yield* loadFirstTime(store);
@@ -184,24 +183,28 @@ function* info(call: ApiCall): Work<JsonObject> {
   };
 }
 
-interface SubjectCount {
-  readonly subject: Latin1;
-  readonly count: number;
-}
-
-function* subjectsOf(store: MessageStore, filter: string): Task<SubjectCount[]> {
-  const subjects: SubjectCount[] = [];
-  yield* store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) =>
-    subjects.push({ subject, count }),
-  );
-  return yield* sorted(subjects, (a, b) => {
-    effort.steps += 1 + (a.subject.length >> 8);
-    return a.subject < b.subject ? -1 : 1;
+/** Sorts positions, because an object for each subject would cause full garbage collections. */
+function* subjectsOf(
+  store: MessageStore,
+  filter: string,
+): Task<{ all: number[]; memberAt: (position: number) => string }> {
+  const subjects: Latin1[] = [];
+  const counts: number[] = [];
+  const positions: number[] = [];
+  if (filter !== "")
+    yield* store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) => {
+      positions.push(subjects.length);
+      subjects.push(subject);
+      counts.push(count);
+    });
+  const all = yield* sorted(positions, (a, b) => {
+    const subject = subjects[a] as Latin1;
+    effort.steps += 1 + (subject.length >> 8);
+    return subject < (subjects[b] as Latin1) ? -1 : 1;
   });
-}
-
-function countMember({ subject, count }: SubjectCount): string {
-  return `${writeJson(latin1ToUtf8(subject))}:${count}`;
+  const memberAt = (at: number): string =>
+    `${writeJson(latin1ToUtf8(subjects[at] as Latin1))}:${counts[at]}`;
+  return { all, memberAt };
 }
 
 function* matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
