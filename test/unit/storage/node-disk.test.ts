@@ -223,6 +223,31 @@ test("a queued write does not create its file again after the folder was removed
   deepEqual(disk.list("old"), []);
 });
 
+test("folders that are created again are synced into their parents again, and their neighbours are not", async (t) => {
+  const disk = await openNodeDisk(folder(t));
+  const fsync = t.mock.method(fs, "fsync");
+  syncBuiltinESMExports();
+  t.after(() => {
+    disk.close();
+    fsync.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const syncsOf = async (path: string) => {
+    fsync.mock.resetCalls();
+    await promisify(disk.write.bind(disk))(`${path}/file`, 0, Buffer.alloc(1));
+    await promisify(disk.syncFolder.bind(disk))(path);
+    return fsync.mock.callCount();
+  };
+  equal(await syncsOf("a/b/c"), 4);
+  equal(await syncsOf("a/bb"), 2);
+  equal(await syncsOf("a/b/c"), 1);
+  await promisify(disk.remove.bind(disk))("a/b");
+  equal(await syncsOf("a/b/c"), 3);
+  equal(await syncsOf("a/bb"), 1);
+  disk.rename("a", "trash");
+  equal(await syncsOf("a/b/c"), 4);
+});
+
 test("reads leave the thread after a slow one, a series of misses, or an idle time", () => {
   const after = (count: number, wait: number, idle = 0): boolean => {
     const latency = new ReadLatency(0);
