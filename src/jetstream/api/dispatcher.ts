@@ -28,13 +28,13 @@ interface Queued {
 
 export class ApiDispatcher {
   readonly #js: ApiServer;
-  readonly #routes: readonly (readonly [pattern: readonly string[], route: ApiRoute])[];
+  readonly #routes: readonly { readonly pattern: readonly string[]; readonly route: ApiRoute }[];
   readonly #queues = new Map<Bus, RequestQueue>();
   readonly #waiting = { main: 0, info: 0 };
 
   constructor(js: ApiServer, routes: readonly ApiRoute[]) {
     this.#js = js;
-    this.#routes = routes.map((route) => [route.subject.split("."), route]);
+    this.#routes = routes.map((route) => ({ pattern: route.subject.split("."), route }));
   }
 
   /** Requests that wait for their turn. */
@@ -46,7 +46,7 @@ export class ApiDispatcher {
   submit(request: ApiRequest): void {
     if (!request.subject.startsWith(API_PREFIX)) return;
     const tokens = latin1ToUtf8(request.subject).slice(API_PREFIX.length).split(".");
-    for (const [pattern, route] of this.#routes) {
+    for (const { pattern, route } of this.#routes) {
       const args = matchTokens(pattern, tokens);
       if (args === null) continue;
       this.#enqueue({ route, request, args });
@@ -142,7 +142,8 @@ function isWork<T>(result: JsonObject | null | Work<T>): result is Work<T> {
 /** What the pattern's wildcards match, or null if the subject does not match. */
 function matchTokens(pattern: readonly string[], tokens: readonly string[]): string[] | null {
   const args: string[] = [];
-  for (const [i, expected] of pattern.entries()) {
+  for (let i = 0; i < pattern.length; i++) {
+    const expected = pattern[i];
     const token = tokens[i];
     if (token === undefined) return null;
     if (expected === ">") return [...args, tokens.slice(i).join(".")];

@@ -1,5 +1,5 @@
 /** What all parts of JetStream share of their server and of their account. */
-import { type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
+import { accountHash, type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
 import { advise } from "./advisories.ts";
 import { type Decode, decode } from "./codec.ts";
 import { DiskLimit } from "./disk-limit.ts";
@@ -54,6 +54,8 @@ export class AccountContext<Server extends ServerContext = ServerContext> extend
   readonly host: Host;
   readonly bus: Bus;
   readonly name: string;
+  /** The account in the subjects of acknowledgements and flow control. */
+  readonly hash: string;
   readonly memory: AccountMemory;
   readonly worker: AccountWorker;
   #tiers: TieredLimits = new Map();
@@ -65,6 +67,7 @@ export class AccountContext<Server extends ServerContext = ServerContext> extend
     this.host = server.host;
     this.bus = bus;
     this.name = bus.accountName;
+    this.hash = accountHash(this.name);
     this.memory = accountMemory(bus);
     this.worker = new AccountWorker(server.host, bus);
     this.setLimits(limits);

@@ -2,7 +2,7 @@
  * The reply subject of a delivery:
  * `<prefix>.<deliveries>.<stream sequence>.<consumer sequence>.<nanoseconds>.<pending>`.
  */
-import { accountHash, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../core/index.ts";
+import { type Latin1, latin1Bytes, utf8ToLatin1 } from "../../core/index.ts";
 import type { Inbound, Outbound } from "../base/host.ts";
 import type { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -21,7 +21,7 @@ export interface Prefixes {
 
 export function prefixesOf(kind: "ACK" | "FC", stream: Stream, consumer: string): Prefixes {
   const { domain, ackV2 } = stream.options;
-  const scope = `${domain || "_"}.${accountHash(stream.account.name)}`;
+  const scope = `${domain || "_"}.${stream.account.hash}`;
   const v1 = utf8ToLatin1(`$JS.${kind}.${stream.name}.${consumer}.`);
   const v2 = utf8ToLatin1(`$JS.${kind}.${scope}.${stream.name}.${consumer}.`);
   return { v1, v2, used: ackV2 ? v2 : v1 };

@@ -75,6 +75,7 @@ export class Consumer implements StreamConsumer {
   readonly #store: ConsumerStore | null;
   readonly #endpoints: Endpoints;
 
+  #assetBytes: number;
   #deliveryBytes = 0;
   #isStopped = false;
 
@@ -110,7 +111,8 @@ export class Consumer implements StreamConsumer {
     this.#endpoints = new Endpoints(this);
     this.#configure();
     stream.addConsumer(this);
-    stream.memory.assets.charge(consumerMemory(config));
+    this.#assetBytes = consumerMemory(config);
+    stream.memory.assets.charge(this.#assetBytes);
     effort.steps += ASSET_EFFORT;
   }
 
@@ -170,7 +172,9 @@ export class Consumer implements StreamConsumer {
     const { outlet, state, stream } = this;
     const previous = this.config;
     this.config = config;
-    stream.memory.assets.charge(consumerMemory(config) - consumerMemory(previous));
+    stream.memory.assets.release(this.#assetBytes);
+    this.#assetBytes = consumerMemory(config);
+    stream.memory.assets.charge(this.#assetBytes);
     const isMoved = config.deliver_subject !== previous.deliver_subject;
     if (
       outlet instanceof PushOutlet &&
@@ -256,7 +260,7 @@ export class Consumer implements StreamConsumer {
   stop(isDeleted: boolean): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    this.stream.memory.assets.release(consumerMemory(this.config));
+    this.stream.memory.assets.release(this.#assetBytes);
     this.countMemory();
     effort.steps += ASSET_EFFORT;
     this.acks.finishBatch();

@@ -70,7 +70,9 @@ export function recoverAsset<Store extends StoredAsset>(
       destroy();
       return null;
     }
-    if (folderName(store.name) === entry) return { name: store.name, store, destroy };
+    // `nameOfFolder` has checked the hash of a name that it could read.
+    const isOwn = (name !== entry && store.name === name) || folderName(store.name) === entry;
+    if (isOwn) return { name: store.name, store, destroy };
     if (holdsOnlyZeros(disk, folder)) {
       const text = `The files in ${disk.describe(folder)} hold only zeros, and are deleted`;
       context.host.log("error", `  ${text}. '${name}' is lost, and can be created again`);

@@ -62,7 +62,7 @@ export async function storeFolder(
       isTemporary: false,
       capacity: {
         memory,
-        storage: memory,
+        storage: () => memory,
         disk: null,
         guards: { memory: memoryGuard(total), file: memoryGuard(total) },
       },
@@ -74,11 +74,12 @@ export async function storeFolder(
   const { path } = place;
   const disk = await openNodeDisk(path, logError);
   const deriveMaxStorage = storageMeter(disk);
+  let storage: number | undefined;
   return {
     ...place,
     capacity: {
       memory,
-      storage: deriveMaxStorage(),
+      storage: () => (storage ??= deriveMaxStorage()),
       disk: { deriveMaxStorage, diskSpace: () => spaceAt(path) },
       guards: { memory: memoryGuard(total) },
     },
