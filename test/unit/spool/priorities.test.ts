@@ -125,3 +125,22 @@ test("a healthy link sends every latest message, and a refused one is replaced",
   deepEqual(hub.stored, ["1", "2", "4"]);
   equal(h.spool.state.replaced, 1);
 });
+
+test("a refused latest value that goes again behind an unanswered one is in flight only once", () => {
+  const h = new Harness({ latest: ["t.s.*"], confirm: "stream" });
+  for (const subject of ["t.s.x", "t.s.y"]) h.publish(subject, "old");
+  for (const body of numbers(1, 20)) h.publish("t.a", body);
+  h.publish("t.s.x", "x");
+  h.publish("t.s.y", "y");
+  const hub = new SimulatedHub(h);
+  const copiesOf = (body: string): number => hub.arrived.filter((one) => one.body === body).length;
+  hub.drops = ({ body }) => body === "x" && copiesOf("x") === 1;
+  hub.refuse = ({ body }) => (body === "y" && copiesOf("y") === 1 ? FULL : null);
+  hub.connect(4);
+  for (let trip = 0; trip < 2; trip++) hub.step();
+  equal(h.spool.state.refused, 1);
+  h.spool.review("rules");
+  hub.run(30_000);
+  const { msgs, confirmed } = h.spool.state;
+  deepEqual([copiesOf("y"), hub.stored.length, confirmed?.stream, msgs], [2, 22, 22, 0]);
+});
