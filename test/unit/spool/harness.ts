@@ -44,7 +44,7 @@ export class PlainLink implements HubLink {
   isNatsServer = false;
   hasJetStream = false;
   isClustered = false;
-  readonly uplink = "";
+  uplink: HubLink["uplink"] = "";
   readonly isUplinkDown = false;
   readonly fed = null;
   hasInbox = false;

@@ -73,6 +73,7 @@ class History {
     this.hub.streamSubject = seed % 3 === 0 ? "" : confirm === "stream" ? "t.>" : "t.s.*";
     this.hub.hasJetStream = !this.isSimple;
     this.hub.isCrowded = seed % 23 < 8;
+    this.hub.isSite = seed % 29 < 8;
     this.hub.drops = (message) => message.batch !== undefined && this.below(100) === 0;
     this.hub.onArrival = (message) => this.receive(message);
     if (this.isSimple) this.hub.subscribe("t.>");

@@ -31,7 +31,7 @@ const METHODS: [object, string, MessageEvent[], ((argument: never) => number)?][
   [SendBuffer.prototype, "release", RELEASES],
   [SendBuffer.prototype, "answer", ["acknowledge", ...OUTCOMES]],
   [SendBuffer.prototype, "settle", OUTCOMES],
-  [SendBuffer.prototype, "withdrawBatch", ["withdraw", "rewind"]],
+  [SendBuffer.prototype, "withdrawBatch", ["withdraw", "fail", "rewind"]],
   [Spool.prototype, "configure", RELEASES],
   [Spool.prototype, "disconnect", OUTCOMES],
 ];
