@@ -144,3 +144,14 @@ test("a refused latest value that goes again behind an unanswered one is in flig
   const { msgs, confirmed } = h.spool.state;
   deepEqual([copiesOf("y"), hub.stored.length, confirmed?.stream, msgs], [2, 22, 22, 0]);
 });
+
+test("the backlog before a damaged latest value is sent on the same link", () => {
+  const h = new Harness({ latest: ["t.s.*"] });
+  h.publish("t.s.x", "old");
+  for (const body of numbers(1, 100)) h.publish("t.a", body);
+  h.publish("t.s.x", "x");
+  const { path = "", size = 0 } = h.spool.queue.log.index.segments.at(-1) ?? {};
+  h.advance(60_000);
+  h.disk.flipBit(path, size - 1);
+  deepEqual([drain(h), h.spool.state.damaged], [numbers(1, 100), 1]);
+});
