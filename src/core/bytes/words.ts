@@ -1,4 +1,4 @@
-/** Numbers in sentences and tables. */
+/** Numbers in sentences and tables, and patterns of names. */
 
 /** 1234567 as 1,234,567. A fraction keeps at most `digits` places. */
 export function commas(value: number, digits = 0): string {
@@ -14,4 +14,19 @@ export function counted(
   format: (count: number) => string = commas,
 ): string {
   return `${format(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** Whether the whole name fits a pattern in which `*` stands for any characters. It never backtracks. */
+export function matchesName(pattern: string, name: string): boolean {
+  const [first = "", ...parts] = pattern.split("*");
+  const last = parts.pop();
+  if (last === undefined) return name === first;
+  if (!name.startsWith(first)) return false;
+  let at = first.length;
+  for (const part of parts) {
+    const found = name.indexOf(part, at);
+    if (found < 0) return false;
+    at = found + part.length;
+  }
+  return name.slice(at).endsWith(last);
 }

@@ -1,5 +1,5 @@
 /** Filters and pages the dashboard's tables, so that an answer is small however large the server. */
-import { gather, type Task } from "../../core/index.ts";
+import { gather, matchesName, type Task } from "../../core/index.ts";
 import { type Query, queryInt, queryText } from "../query.ts";
 import type { Level, LinkRow, Paged } from "./views.ts";
 
@@ -19,7 +19,16 @@ let collator: Intl.Collator | undefined;
 export const compareNames = (a: string, b: string): number =>
   (collator ??= new Intl.Collator("en", { numeric: true })).compare(a, b);
 
-/** The items whose text contains every word of the parameter `q`, in any letter case. */
+/** Whether a text contains every word of a search. A word with `*` may instead match a whole name in the text. */
+export function hasWords(text: string, words: readonly string[]): boolean {
+  return words.every(
+    (word) =>
+      text.includes(word) ||
+      (word.includes("*") && text.split(" ").some((name) => matchesName(word, name))),
+  );
+}
+
+/** The items whose text has every word of the parameter `q`, in any letter case. */
 export function matching<T extends object>(
   items: Iterable<T>,
   query: Query,
@@ -28,7 +37,7 @@ export function matching<T extends object>(
   const words = queryText(query, "q").toLowerCase().split(" ").filter(Boolean);
   return gather<T, T | undefined>(items, (item) => {
     const text = words.length === 0 ? "" : textOf(item).toLowerCase();
-    return words.every((word) => text.includes(word)) ? item : undefined;
+    return hasWords(text, words) ? item : undefined;
   });
 }
 

@@ -1,4 +1,5 @@
 /** Finds the devices that a command names. `*` in a name stands for any characters. */
+import { matchesName } from "../../../core/index.ts";
 import { FleetError } from "../errors.ts";
 import { someOf } from "../words.ts";
 
@@ -7,9 +8,7 @@ export function matchNames(patterns: readonly string[], all: readonly string[]):
   const known = new Set(all);
   return patterns.map((pattern) => {
     if (!pattern.includes("*")) return known.has(pattern) ? [pattern] : [];
-    const parts = pattern.split(/\*+/).map((part) => part.replaceAll(/[$()+.?[\\\]^{|}]/g, "\\$&"));
-    const expression = new RegExp(`^${parts.join(".*")}$`, "s");
-    return all.filter((name) => expression.test(name));
+    return all.filter((name) => matchesName(pattern, name));
   });
 }
 

@@ -18,7 +18,12 @@ import {
 } from "../../../../../fleet/contract/rows.ts";
 import { dateOf } from "../../../../../office/manager/device-row.ts";
 import type { Overview, RequestLists } from "../../../../../office/manager/history/lists.ts";
-import { compareNames, pageOf, SEVERITY } from "../../../../../monitoring/dashboard/paging.ts";
+import {
+  compareNames,
+  hasWords,
+  pageOf,
+  SEVERITY,
+} from "../../../../../monitoring/dashboard/paging.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";
 import { errorText } from "../../../errors.ts";
@@ -134,8 +139,8 @@ export function filtered<Row>(
   texts: (row: Row) => (string | null | undefined)[],
 ): Row[] {
   const words = (query.get("q") ?? "").toLowerCase().split(" ").filter(Boolean);
-  return rows.filter((row) =>
-    words.every((word) => texts(row).join(" ").toLowerCase().includes(word)),
+  return rows.filter(
+    (row) => words.length === 0 || hasWords(texts(row).join(" ").toLowerCase(), words),
   );
 }
 
