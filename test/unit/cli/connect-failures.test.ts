@@ -61,6 +61,7 @@ test("serve logs each cause that keeps it from reconnecting, once for each outag
     `right@127.0.0.1:${port}`,
     "fleet",
     "serve",
+    "--readings",
     "--port",
     `${http}`,
   ]);
@@ -70,8 +71,10 @@ test("serve logs each cause that keeps it from reconnecting, once for each outag
   const denied = `Cannot reconnect to 127.0.0.1:${port}: Authorization Violation`;
   await server.stop();
   await serve.says(refused);
-  const page = await fetch(`http://127.0.0.1:${http}/ui/api/devices`);
-  equal((await page.text()).trim(), `cannot connect to the hub at 127.0.0.1:${port}`);
+  for (const path of ["devices", "readings.csv?name=a"]) {
+    const page = await fetch(`http://127.0.0.1:${http}/ui/api/${path}`);
+    equal((await page.text()).trim(), `cannot connect to the hub at 127.0.0.1:${port}`);
+  }
   const wrong = await start(t, { port, authorization: { token: "wrong" } });
   server = wrong.server;
   await until(

@@ -139,8 +139,10 @@ async function route(
     const body = fleetMetrics(fleet, requests, sensors);
     return { status: 200, headers: { "Content-Type": PROMETHEUS_CONTENT_TYPE }, body };
   }
-  if (path === "/ui/api/readings.csv" && downloads !== null)
+  if (path === "/ui/api/readings.csv" && downloads !== null) {
+    checkHub();
     return downloads.send(new URLSearchParams(search), response).then(() => null);
+  }
   const view = views.get(path);
   if (view !== undefined) {
     checkHub();
