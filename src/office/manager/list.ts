@@ -3,7 +3,7 @@ import { inParallel } from "../../runtime/in-parallel.ts";
 import { deviceNameFault } from "../../config/index.ts";
 import { commas, messageOf } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
-import type { StreamFleet } from "../../fleet/contract/rows.ts";
+import type { StreamDevice, StreamFleet } from "../../fleet/contract/rows.ts";
 import { NANOS } from "../../fleet/contract/settings.ts";
 import { ApiError, clockOf, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { readConsumers } from "./consumers.ts";
@@ -12,6 +12,7 @@ import { readRetention } from "./health/hub-health.ts";
 import { hubProblems } from "./health/hub-problems.ts";
 import { checkQuorum } from "./health/member-problems.ts";
 import { listStreams } from "./health/stream-list.ts";
+import { lastStoredTimes } from "./readings/last-stored.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
 
 const PARALLEL_STATUSES = 1024;
@@ -68,26 +69,30 @@ async function readDevices(api: JetStreamApi, stream: StreamInfo | ApiError): Pr
     gaps.push(
       `the status of ${commas(names.length - statuses.size)} devices is unknown: ${statusFault}`,
     );
-  const { config } = stream;
   const now = clock();
   const offlineStreams = new Set((await listing).offline.keys());
-  const devices = names
+  const rowOf = (name: string, lastStored?: number): StreamDevice =>
+    deviceRow(name, {
+      consumer: consumers.get(name),
+      report: statuses.get(name) ?? null,
+      config: stream.config,
+      now,
+      offlineReason: offline.get(name),
+      offlineStreams,
+      lastStored,
+    });
+  const rows = names
     // A message that another device has planted through a reply subject is no valid status.
     .filter((name) => consumers.has(name) || statuses.get(name)?.status)
-    .map((name) =>
-      deviceRow(name, {
-        consumer: consumers.get(name),
-        report: statuses.get(name) ?? null,
-        config,
-        now,
-        offlineReason: offline.get(name),
-        offlineStreams,
-      }),
-    );
+    .map((name) => rowOf(name));
   const retention = await readings;
+  const stored = await lastStoredTimes(api, retention === undefined ? [] : rows, now);
+  const devices = rows.map((row) =>
+    stored.has(row.name) ? rowOf(row.name, stored.get(row.name)) : row,
+  );
   return {
     now,
-    maxAge: config.max_age / NANOS,
+    maxAge: stream.config.max_age / NANOS,
     devices,
     gaps,
     problems: await problems,

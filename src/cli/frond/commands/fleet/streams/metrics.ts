@@ -26,7 +26,7 @@ const GAUGES: Readonly<Record<string, Gauge>> = {
     ({ state }) => (state === "unknown" ? null : Number(state === "online")),
   ],
   last_seen_age_seconds: [
-    "Time since an offline device last sent a status or an acknowledgement.",
+    "Time since an offline device last sent a status, an acknowledgement or a reading.",
     (device, now) => (device.state === "online" ? null : seconds(silenceOf(device, now))),
   ],
   credentials_left_seconds: [
