@@ -8,6 +8,7 @@ import type { StateTable } from "../../core/index.ts";
 export type MessageState =
   | "queued"
   | "skipped"
+  | "fed"
   | "held"
   | "inFlight"
   | "acknowledged"
@@ -18,6 +19,7 @@ export type MessageState =
 export const MESSAGE_EVENTS = {
   send: "The sender passes the message to the link.",
   skip: "The cursor passes a message that the peer does not want, or cannot take.",
+  feed: "The sender passes the message only to the subscribers of a site whose uplink is down.",
   rewind:
     "The peer has subscribed, or the link or a setting has changed, so the cursor moves back.",
   hold: "Another message on its subject has failed, or its stream is full again.",
@@ -37,8 +39,16 @@ export const MESSAGE_EVENTS = {
 export type MessageEvent = keyof typeof MESSAGE_EVENTS;
 
 export const MESSAGE_STATES: StateTable<MessageState, MessageEvent> = {
-  queued: { send: "inFlight", skip: "skipped", hold: "held", confirm: "gone", remove: "gone" },
+  queued: {
+    send: "inFlight",
+    skip: "skipped",
+    feed: "fed",
+    hold: "held",
+    confirm: "gone",
+    remove: "gone",
+  },
   skipped: { rewind: "queued", hold: "held", remove: "gone" },
+  fed: { rewind: "queued", hold: "held", remove: "gone" },
   held: {
     retry: "inFlight",
     release: "queued",
@@ -69,6 +79,10 @@ export const MESSAGE_PLACES: Readonly<
   skipped: {
     collection: "Skipped",
     meaning: "The message is behind the cursor, because the peer does not take it now.",
+  },
+  fed: {
+    collection: "HubLink.fed",
+    meaning: "Only a site's subscribers have the message. The site will ask for it again.",
   },
   held: {
     collection: "Holds",

@@ -1,6 +1,6 @@
 /**
  * HOT PATH. Knows where each message of one lane is on one connection, and moves it from state to state.
- * `message-states.ts` has the table. Each state has one collection: `cursor`, `skipped`, `flights` and the
+ * `message-states.ts` has the table. Its collections are `cursor`, `skipped`, `flights` and the
  * lane's `holds`. The buffer sends no message: `Sender`, `Retries` and `Batches` choose what goes next,
  * and it calls none of them.
  *

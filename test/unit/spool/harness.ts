@@ -46,7 +46,7 @@ export class PlainLink implements HubLink {
   isClustered = false;
   uplink: HubLink["uplink"] = "";
   readonly isUplinkDown = false;
-  readonly fed = null;
+  fed: HubLink["fed"] = null;
   hasInbox = false;
   interestKey = 0;
   pace = 1000;

@@ -102,7 +102,7 @@ class History {
     else if (dice < 58) hub.run(100);
     else if (dice < 61) hub.stall();
     else if (dice < 68) this.connect();
-    else if (dice < 70) hub.cut();
+    else if (dice < 70) this.loseLink();
     else if (dice < 74) hub.subscribe(subject);
     else if (dice < 76 && hub.subscribed.delete(subject)) hub.announce();
     else if (dice < 84) this.hubFault();
@@ -174,6 +174,13 @@ class History {
 
   connect(): void {
     if (this.hub.line === null) this.hub.connect(1 + this.below(20));
+  }
+
+  /** A site may lose its uplink first. It asks for the fed messages again as a new link would. */
+  loseLink(): void {
+    const { isSite, line } = this.hub;
+    if (isSite && line?.fed === null) line.fed = new Set<number>();
+    else this.hub.cut();
   }
 
   hubFault(): void {
@@ -266,6 +273,7 @@ class History {
     if (h.settings.prefix === null) h.reload({ prefix: "t" });
     hub.refuse = () => null;
     hub.setLeader(true);
+    if (hub.line !== null && hub.line.fed !== null) hub.cut();
     this.connect();
     for (const subject of SUBJECTS) hub.subscribe(subject);
     for (let round = 0; round < 600 && h.spool.queue.count > 0; round++) hub.run(100);
