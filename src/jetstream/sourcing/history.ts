@@ -4,6 +4,8 @@
  *
  * Times ascend with the sequences until the origin's clock is set back, so the copies form a few spans.
  * A message was copied if it is an end of a span, or if it lies between both ends by sequence and by time.
+ * That is wrong for a restored origin whose clock has gone back into a span. Only the time of each copy could
+ * show it, and without those times the alternative is to copy the whole span again after every restore.
  */
 
 /** A message of the origin. `time` is in milliseconds with a fraction. */
