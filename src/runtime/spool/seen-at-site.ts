@@ -1,6 +1,6 @@
+/** The messages that a site's subscribers have got, and that its uplinks may lack. Each takes one bit. */
 const WORD = 30;
 
-/** The messages that a site's subscribers have got, and that its uplinks may lack. Each takes one bit. */
 export class SeenAtSite {
   readonly #words = new Map<number, number>();
 
