@@ -34,6 +34,8 @@ interface Fault {
   readonly maxBytes?: number;
   /** What the fleet's list says about it. */
   readonly problem?: RegExp;
+  /** Every hub prevents the harm, also without `frond.confine`. */
+  readonly needsNoSetting?: boolean;
 }
 
 const withId = (id: string) => ({ headers: { "Nats-Msg-Id": id } });
@@ -65,6 +67,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "a neighbour's reply subjects": {
     times: REPLIES.length,
     act: (program, _, n) => program.publish("telemetry.faulty.x", "", { reply: REPLIES[n] }),
+    needsNoSetting: true,
   },
   "a neighbour's server_name": { times: 0, act() {}, serverName: "pump-1" },
   "a neighbour's IDs": {
@@ -187,8 +190,10 @@ for (const [name, fault] of Object.entries(FAULTS)) {
     });
   }
 
-  slowTest(`without the setting, a device with ${name} harms another`, async (t) => {
+  const victim = fault.needsNoSetting ? "no other" : "another";
+  slowTest(`without the setting, a device with ${name} harms ${victim}`, async (t) => {
     const { harm } = await play(t, fault, 1, "off");
+    if (fault.needsNoSetting) return deepEqual(harm, []);
     ok(
       harm.some((text) => text.includes("pump-")),
       harm.join("\n"),
