@@ -60,7 +60,9 @@ export function writeJson(value: Json): string {
   if (value instanceof Map) {
     for (const [name, member] of value as ReadonlyMap<string, Json>)
       text = withMember(text, name, member);
-  } else for (const name in value) text = withMember(text, name, (value as JsonObject)[name]);
+  } else
+    for (const name of Object.keys(value))
+      text = withMember(text, name, (value as JsonObject)[name]);
   return `{${text}}`;
 }
 
