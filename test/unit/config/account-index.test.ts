@@ -1,7 +1,11 @@
 /** The lookup of a configured account by its name. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { type AccountOptions, configuredAccount, defaultOptions } from "../../../src/config/index.ts";
+import {
+  type AccountOptions,
+  configuredAccount,
+  defaultOptions,
+} from "../../../src/config/index.ts";
 
 test("finding every account reads the list once, and a reloaded list is read anew", () => {
   let reads = 0;

@@ -237,7 +237,8 @@ test("an invalid query gets a 400 with the reference's text", () => {
 test("short and long lists of subscriptions are whole", () => {
   const f = new Fixture();
   const subjects = [1, 128, 129, 700].map((length) => Array.from({ length }, (_, i) => `s.${i}`));
-  for (const own of subjects) f.send(f.client(), own.map((one) => `SUB ${one} ${one}\r\n`).join(""));
+  for (const own of subjects)
+    f.send(f.client(), own.map((one) => `SUB ${one} ${one}\r\n`).join(""));
   const listed = (query: string) => JSON.parse(f.ask(`/connz?${query}`).body).connections;
   assert.deepEqual(
     listed("subs=1").map((one: { subscriptions_list: string[] }) => one.subscriptions_list),
