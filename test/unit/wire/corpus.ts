@@ -3,7 +3,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { parseWireScript, type WireScript } from "./script.ts";
 import { repoPath } from "../../support/root.ts";
 
-// Compiled tests run from dist/test/simulated/sim; the scripts stay where they are written.
 const FOLDER = repoPath("test/unit/wire/");
 
 export function wireScripts(): readonly WireScript[] {

@@ -7,6 +7,9 @@
  * producers for long, so two links that wait for each other slow down but never deadlock. A client
  * that has been seen to read may stop reading for up to `write_deadline`, while its producers
  * continue slowly.
+ *
+ * `check` closes a receiver that exceeds `max_pending` as a slow consumer. `leaf-backpressure.ts` has
+ * the rule for a leaf link, and `write-deadline.ts` closes a receiver whose writes take too long.
  */
 import type { Millis } from "../../contract/contract.ts";
 import { Backlog } from "../../model/flow/backlog.ts";
