@@ -72,7 +72,7 @@ export function* gather<T, R>(
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Task<T[]> {
   let from: T[] = [];
   for (let at = 0; at < items.length; at += RUN) {
-    from.push(...items.slice(at, at + RUN).sort(compare));
+    for (const item of items.slice(at, at + RUN).sort(compare)) from.push(item);
     yield;
   }
   const { length } = from;
