@@ -28,7 +28,6 @@ test("a change that stops a connected sensor is refused, and a narrower one name
     [{ spool: spoolOf(">", "telemetry.other") }, none],
     [{ spool: spoolOf("tank.>"), top: 'mappings { "tank.>": "vat.>" }' }, none],
     [{ remote: 'deny_exports: ["tank.>", door]' }, none],
-    [{ remote: 'allow_imports: ["fleet.>", "_INBOX.*.fleet.>"]' }, none],
     [users("", "other"), /"sensor" would be locked out: .*refuses its login/],
     [users('publish: "telemetry.>"'), /may not publish to door, tank.level/],
     [users('subscribe: "_INBOX.>"'), /may not subscribe to valve/],
@@ -39,6 +38,12 @@ test("a change that stops a connected sensor is refused, and a narrower one name
   equal(await managed.outcome(narrower), "done: serial 2 is in use, and no longer sends door");
   await managed.accepts(sign(3, { spool: spoolOf("tnak.>") }));
   await managed.accepts(guarded(4, { spool: spoolOf("tnak.>"), remote: "linger: 1s" }));
+});
+
+test("a change may take the spool's inbox, because a Frond hub's streams answer without one", async (t) => {
+  const managed = await ManagedSite.online(t, {}, START);
+  (await managed.site.connect(LOGIN)).publish("tank.level", "1");
+  await managed.accepts(guarded(1, { remote: 'allow_imports: ["fleet.>", "_INBOX.*.fleet.>"]' }));
 });
 
 test("a sensor that connects for each reading counts, until it returns with the new login", async (t) => {
