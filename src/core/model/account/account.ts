@@ -283,8 +283,9 @@ export interface Mappings {
   readonly sources: readonly Latin1[];
   /**
    * Returns true if a mapping delivered or dropped the message, so the caller must not deliver it.
+   * `narrow` chooses among the receivers of a peer's mapped message.
    */
-  take(link: Link, m: Message): boolean;
+  take(link: Link, m: Message, narrow?: (link: Link, m: Message, match: Match) => Match): boolean;
   /** The mapped subject, or null if it is unchanged. An empty subject drops the message. */
   choose(m: Message): { readonly text: Latin1 } | null;
 }

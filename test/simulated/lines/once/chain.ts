@@ -29,7 +29,8 @@ export interface ChainOptions {
   readonly hub?: string;
   readonly jetstream?: string;
   readonly login?: string;
-  /** Further lines of the site's remote. */
+  /** Further lines of the site's file, and of its remote. */
+  readonly siteFile?: string;
   readonly siteRemote?: string;
   /** The line to the hub, in kbit/s. */
   readonly up?: number;
@@ -184,6 +185,7 @@ export class Chain {
     const peer = name === "device" && this.hasSite ? "site" : `${login ? `${login}@` : ""}hub`;
     const block = `spool { subjects: ["t.>", "u.>"], dir: ${dir}\n${spool}\n}`;
     const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : siteRemote} }`;
-    return `server_name: ${name}, leafnodes { ${name === "site" ? port : ""}\nremotes: [${remote}] }`;
+    const more = name === "site" ? (this.#options.siteFile ?? "") : "";
+    return `${more}\nserver_name: ${name}, leafnodes { ${name === "site" ? port : ""}\nremotes: [${remote}] }`;
   }
 }

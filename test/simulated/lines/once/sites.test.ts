@@ -211,6 +211,23 @@ for (const [name, outage] of Object.entries(OUTAGES))
     equal(local.repeats, 0);
   });
 
+for (const isKnown of [false, true])
+  test(`a site's mapping loses and repeats nothing in an outage (stream known: ${isKnown})`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue", siteFile: 'mappings { "u.>": "t.>" }' });
+    const local = chain.at("site").subscribe("t.>");
+    if (isKnown) chain.publish(1, ["u.a"]);
+    await chain.drain();
+    chain.cut();
+    await run(MINUTE);
+    for (let round = 1; round <= 10; round++) {
+      chain.publish(10, ["u.a"]);
+      await run(10 * SECOND);
+    }
+    equal(local.count, chain.published);
+    await chain.expectAllOnce();
+    equal(local.repeats, 0);
+  });
+
 for (const spool of ["", "batch: true"])
   for (const fault of ["frozen", "down", "frozen midway"])
     test(`the site's subscribers get a backlog while the hub is ${fault} ${spool}`, async (t) => {
