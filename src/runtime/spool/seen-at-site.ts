@@ -1,8 +1,10 @@
 /** The messages that a site's subscribers have got, and that its uplinks may lack. Each takes one bit. */
 const WORD = 30;
+const MIN_WORDS_TO_PRUNE = 1024;
 
 export class SeenAtSite {
   readonly #words = new Map<number, number>();
+  #pruneAt = MIN_WORDS_TO_PRUNE;
 
   get isEmpty(): boolean {
     return this.#words.size === 0;
@@ -23,5 +25,11 @@ export class SeenAtSite {
       const stored = next(word * WORD);
       if (stored === 0 || stored >= (word + 1) * WORD) this.#words.delete(word);
     }
+    this.#pruneAt = Math.max(MIN_WORDS_TO_PRUNE, 2 * this.#words.size);
+  }
+
+  /** A full spool discards messages for as long as an outage lasts, so their bits must go too. */
+  pruneIfDoubled(next: (from: number) => number): void {
+    if (this.#words.size >= this.#pruneAt) this.prune(next);
   }
 }

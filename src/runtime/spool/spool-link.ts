@@ -421,6 +421,7 @@ export class SpoolLink implements HubLink {
   #askSite(onward: NonNullable<LeafState["onward"]>): void {
     const { spool } = this.#owner;
     if (onward.isDown || onward.isStalled) this.#feedIfHeldUp(onward.kind);
+    this.fed?.pruneIfDoubled((from) => spool.queue.log.index.next(from));
     if (spool.queue.count === 0) this.siteWindow = this.seenAtSite = null;
     if (this.siteWindow?.needsPong === true) this.askToConfirm(true);
     if (spool.awaitsSite || this.siteWindow !== null) askOnward(this.engine, this.link, onward);
