@@ -19,7 +19,7 @@ const totals = { due: 0, finishedBefore: 0, finished: 0, bytesBefore: 0, bytes: 
 
 /** Prints the scenario's faults under the title, if it has any. */
 async function check(title: string, scenario: Scenario): Promise<void> {
-  const { mustFinish, messages } = planOf(scenario);
+  const { mustFinish, messages, displaced } = planOf(scenario);
   const { log: _, ...before } = await play(scenario, { origin: older, target: older });
   const origin = scenario.upgraded === "both" ? newer : older;
   const { log, ...after } = await play(scenario, { origin, target: newer });
@@ -28,7 +28,7 @@ async function check(title: string, scenario: Scenario): Promise<void> {
   totals.finished += Number(after.seconds !== null);
   totals.bytesBefore += before.bytes;
   totals.bytes += after.bytes;
-  const faults = faultsOf(before, after, mustFinish);
+  const faults = faultsOf(before, after, mustFinish, displaced);
   if (faults.length === 0) return;
   totals.failures++;
   console.log(`  FAULT   ${title}, ${messages.length} messages: ${faults.join("; ")}`);

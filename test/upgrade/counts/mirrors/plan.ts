@@ -28,6 +28,8 @@ export interface Plan {
    */
   readonly outages: readonly { readonly at: number; readonly length: number }[];
   readonly mustFinish: boolean;
+  /** The messages that fit into the round trip with which each later contact checks the origin. */
+  readonly displaced: number;
 }
 
 /** The bytes per millisecond that each end may send. */
@@ -56,12 +58,15 @@ export function planOf(scenario: Scenario): Plan {
     outage === "short contacts" &&
     (scenario.isNamed || scenario.retention === "workqueue") &&
     needed + setUp > CONTACT / 2;
+  const checksOrigin = !scenario.isNamed && scenario.retention === "limits";
+  const checks = outage === "short contacts" && checksOrigin ? outages.length : 0;
   return {
     duration,
     messages: sizes.map((size, index) => ({ at: (index / sizes.length) * spread, size })),
     trafficBytes: Math.max(1, Math.round(TRAFFIC_SHARE * rateOf(scenario) * SECOND) - 80),
     outages,
     mustFinish: fits && !mayRepeat,
+    displaced: checks * Math.ceil(scenario.roundTrip / (needed / sizes.length)),
   };
 }
 

@@ -19,12 +19,17 @@ export interface Outcome {
   readonly bytes: number;
 }
 
-/** One phrase for each fault of `after`. */
-export function faultsOf(before: Outcome, after: Outcome, mustFinish: boolean): string[] {
+/** One phrase for each fault of `after`, which may copy `displaced` messages fewer. */
+export function faultsOf(
+  before: Outcome,
+  after: Outcome,
+  mustFinish: boolean,
+  displaced = 0,
+): string[] {
   const faults = after.warnings.slice(0, 1).map((line) => `a false warning: ${line}`);
   if (after.gaps > 0) faults.push(`${after.gaps} gaps`);
   if (after.repeats > 0) faults.push(`${after.repeats} repeats`);
-  if (after.copied < before.copied)
+  if (after.copied < before.copied - displaced)
     faults.push(`${after.copied} are copied instead of ${before.copied}`);
   if (mustFinish && after.seconds === null) faults.push("it does not finish");
   else if (mustFinish && !after.goesOn) faults.push("it stops after the planned messages");
