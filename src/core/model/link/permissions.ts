@@ -82,8 +82,9 @@ class Denial {
 /** A filter's result for one subject. */
 interface Judged {
   readonly subject: Latin1;
-  readonly isAllowed: boolean;
   readonly denial: Denial;
+  /** Null until it is needed, because a delivery is checked against the deny list alone. */
+  isAllowed: boolean | null;
 }
 
 /** The lookup tries for one direction's rules. */
@@ -168,7 +169,12 @@ export class SubjectFilter {
    * nothing here. A gateway reply prefix grants no rights, but may itself be denied.
    */
   allows(full: Latin1): boolean {
-    return this.#judge(full).isAllowed;
+    const judged = this.#judge(full);
+    return (judged.isAllowed ??=
+      !this.#nothing &&
+      !judged.denial.isDenied &&
+      this.#tries.allow?.match(permittedAs(full), []).some(isPlain) !== false &&
+      this.#also?.allows(full) !== false);
   }
 
   /**
@@ -212,17 +218,11 @@ export class SubjectFilter {
 
   #judgeAnew(full: Latin1): Judged {
     const subject = permittedAs(full);
-    const { allow, deny } = this.#tries;
+    const { deny } = this.#tries;
     const denying = deny?.match(subject, []) ?? [];
     if (subject !== full) deny?.match(full, denying);
     for (const original of originalsOf(subject)) deny?.match(original, denying);
-    const denial = new Denial(denying);
-    const isAllowed =
-      !this.#nothing &&
-      !denial.isDenied &&
-      allow?.match(subject, []).some(isPlain) !== false &&
-      this.#also?.allows(full) !== false;
-    return { subject: full, isAllowed, denial };
+    return { subject: full, denial: new Denial(denying), isAllowed: null };
   }
 
   /**
