@@ -8,7 +8,10 @@ const VARIABLE = /\$\{(\w+)|(?:^|[/:@-])\$([A-Z][A-Z\d_]+)(?=$|[/:@-])/;
 const NAMES_ACCOUNT = /account|^(?:acc|local|system)$/;
 const NAMES_PATH = /(?:^|_)(?:dir|file)$|^credentials$/;
 
-export function shellAdvice(text: string, { key, name, label }: Setting): Advice | null {
+export function shellAdvice(
+  text: string,
+  { key, name, label, isOfRemote }: Setting,
+): Advice | null {
   if (NAMES_PATH.test(name) && text.startsWith("~/")) {
     return {
       problem: `${key} ${quote(text)} is below a folder named ~ in the working directory`,
@@ -25,7 +28,7 @@ export function shellAdvice(text: string, { key, name, label }: Setting): Advice
   // Anybody can guess a login that is only the name of a variable.
   const isGuessable = /^(?:token|pass(?:word)?)$/.test(name) && /^\$\{?\w+\}?$/.test(text);
   return {
-    ...(isGuessable && { isRefused: true }),
+    ...(isGuessable && isOfRemote !== true && { isRefused: true }),
     problem: `${isSecret ? `the value of ${key}` : `${key} ${quote(text)}`} is taken literally, because variables are not expanded inside a text`,
     fix: `put the whole value into one variable, and write $${variable} without quotes`,
     isOmittedBesideErrors: true,

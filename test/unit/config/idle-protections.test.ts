@@ -59,6 +59,7 @@ test("what admits no stranger by accident is accepted", () => {
     "authorization { users: [{ user: guest }] }",
     'authorization { users: [{ user: guest, password: "" }] }, no_auth_user: guest',
     'authorization { user: ann, password: "$2a$11$ABC/DEF" }',
+    'leafnodes { remotes: [{ url: "ws://hub", proxy { url: "http://p:1", username: u, password: "$ECRET99" } }] }',
     `authorization { users: [] }, accounts { A { users: [${ANN}] } }`,
     `authorization { token: t }, ${listener("mqtt", 'authorization { token: "" }')}`,
     `authorization ${ANN}, authorization { token: t }`,
