@@ -39,6 +39,13 @@ test("every port refuses insecure suites, and the log names the option for them"
   await logged(log, /^error .*allow_insecure_cipher_suites/);
 });
 
+test("a device with a secure suite that Go lacks needs no option", async (t) => {
+  const tls = { ...saved(issue({ subject: "/CN=hub" })), timeout: 120_000, handshakeFirst: true };
+  const { server } = await start(t, { port: -1, tls });
+  for (const suite of ["ECDHE-ECDSA-AES128-CCM", "ECDHE-ECDSA-ARIA128-GCM-SHA256"])
+    await visit(t, server.inner.clientPort, suite);
+});
+
 test("allow_insecure_cipher_suites admits an old device, also after a reload", async (t) => {
   const { server } = await start(t, optionsWith({}));
   await server.update({ tls: { allowInsecureCipherSuites: true } });
