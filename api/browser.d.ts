@@ -890,7 +890,7 @@ declare class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnap
     remove(id: number): void;
     /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
     rotate(id: number, credentials: RemoteCredentials): void;
-    /** Closes a remote's link and stops dialling until `enable` is called, or a reload changes the remote. */
+    /** Closes a remote's link and stops dialling until `enable` is called, or a reload changes its `disabled`. */
     disable(id: number): void;
     /** Lets a disabled remote dial again. */
     enable(id: number): void;

@@ -10,6 +10,8 @@ import {
   monitoringHostChange,
   needsNewLink,
   remoteIdentity,
+  remoteName,
+  type LeafRemoteOptions,
   type Options,
   type OptionsOrigin,
 } from "../config/index.ts";
@@ -23,6 +25,7 @@ import { StartError } from "../runtime/start-error.ts";
 import { reshapeLinks } from "../runtime/remotes/shaping.ts";
 import { operatorSettings } from "./accounts/operator-settings.ts";
 import type { LeafRemotes } from "../runtime/remotes/leaf-remotes.ts";
+import type { Remote } from "../runtime/remotes/remote.ts";
 import type { FeatureSlot } from "../runtime/feature-slot.ts";
 import type { SpoolSlot } from "../runtime/spool/slot.ts";
 import type { Listeners } from "./listen/listeners.ts";
@@ -141,18 +144,20 @@ function reloadRemotes(server: ReloadHost, options: Options): void {
   const wanted = new Map(
     options.leafnodes.remotes.map((remote) => [remoteIdentity(remote), remote]),
   );
+  const removed: Remote[] = [];
   for (const remote of server.remotes.all.slice()) {
     const { identity } = remote;
     const given = wanted.get(identity);
     wanted.delete(identity);
     if (given === undefined) {
-      if (!remote.addedByProgram) server.remotes.remove(remote);
+      if (remote.addedByProgram) continue;
+      server.remotes.remove(remote);
+      removed.push(remote);
       continue;
     }
-    const { disabled } = given.disabled === remote.isConfiguredOff ? remote.options : given;
-    const next = { ...given, disabled };
+    const next = withStateOf(remote, given);
     remote.isConfiguredOff = given.disabled;
-    if (disabled !== remote.options.disabled) {
+    if (next.disabled !== remote.options.disabled) {
       remote.replaceOptions(next);
       if (next.disabled) remote.stop("Client Closed", false);
       else remote.start();
@@ -162,7 +167,42 @@ function reloadRemotes(server: ReloadHost, options: Options): void {
       if (anew) remote.redial();
     }
   }
-  for (const remote of wanted.values()) server.remotes.add(remote);
+  const replaced = predecessors([...wanted.values()], removed);
+  for (const given of wanted.values()) {
+    const next = withStateOf(replaced.get(given), given);
+    server.remotes.add(next).isConfiguredOff = given.disabled;
+    if (next.disabled && !given.disabled)
+      server.log("notice", "", `LeafNode Remote ${remoteName(given)} stays disabled`);
+  }
+}
+
+/** `disable` and `enable` outlast a reload, unless it changes `disabled`. */
+function withStateOf(remote: Remote | undefined, given: LeafRemoteOptions): LeafRemoteOptions {
+  if (remote?.isConfiguredOff !== given.disabled) return given;
+  return { ...given, disabled: remote.options.disabled };
+}
+
+/**
+ * Another URL or login makes a new remote. It replaces a removed one of its account: one with which it
+ * shares an address, or else the first.
+ */
+function predecessors(
+  added: readonly LeafRemoteOptions[],
+  removed: readonly Remote[],
+): Map<LeafRemoteOptions, Remote> {
+  const found = new Map<LeafRemoteOptions, Remote>();
+  const free = new Set(removed);
+  const sharesAddress = (a: LeafRemoteOptions, b: LeafRemoteOptions): boolean =>
+    a.urls.some(({ host, port }) => b.urls.some((url) => url.host === host && url.port === port));
+  for (const fits of [sharesAddress, () => true]) {
+    for (const given of added.filter((one) => !found.has(one))) {
+      const remote = [...free].find(
+        ({ options }) => options.account === given.account && fits(options, given),
+      );
+      if (remote !== undefined && free.delete(remote)) found.set(given, remote);
+    }
+  }
+  return found;
 }
 
 /** Runs the first step at once, and any others in slices. */

@@ -165,7 +165,7 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     remote.redial();
   }
 
-  /** Closes a remote's link and stops dialling until `enable` is called, or a reload changes the remote. */
+  /** Closes a remote's link and stops dialling until `enable` is called, or a reload changes its `disabled`. */
   disable(id: number): void {
     const remote = this.#find(id);
     if (remote.state === "disabled") return;

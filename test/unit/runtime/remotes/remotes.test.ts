@@ -94,6 +94,25 @@ test("a reload overrides disable and enable only if it changes the remote's own 
   assert.deepEqual([await isOffAfterReload(true), await isOffAfterReload(false)], [true, false]);
 });
 
+test("a disabled remote stays so when a reload changes its URL or login, and no other does", async (t) => {
+  const options = (...urls: string[]) => ({
+    leafnodes: { remotes: urls.map((url) => ({ url: `nats://${url}` })) },
+  });
+  const leaf = await server(t, options("u:a@127.0.0.1:1", "u:a@127.0.0.1:2"));
+  const areOffWith = async (...urls: string[]): Promise<boolean[]> => {
+    await leaf.reload(options(...urls));
+    return leaf.remotes.list().map(({ state }) => state === "disabled");
+  };
+  leaf.remotes.disable(1);
+  const rotated = ["127.0.0.1:3", "u:b@127.0.0.1:2", "u:b@127.0.0.1:1"];
+  assert.deepEqual(await areOffWith(...rotated), [false, false, true]);
+  const moved = rotated.with(2, "u:b@127.0.0.1:4");
+  assert.deepEqual(await areOffWith(...moved), [false, false, true]);
+  assert.deepEqual(await areOffWith(...moved), [false, false, true]);
+  leaf.remotes.enable(leaf.remotes.list()[2]?.id ?? 0);
+  assert.deepEqual(await areOffWith(...rotated), [false, false, false]);
+});
+
 test("rotated credentials are used at once, and kept by a reload that names the old ones", async (t) => {
   const hub = await server(t, {
     ...hubOptions,
