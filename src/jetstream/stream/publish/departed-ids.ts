@@ -113,8 +113,9 @@ export class DepartedIds {
     this.#newer = emptyPart();
   }
 
-  /** Starts the sync while the note still has room for an entry of this size. */
+  /** Starts the sync while the note still has room for an entry of this size. A sync interval also applies to the IDs. */
   #syncIfDue(size: number): void {
+    if (!this.#stream.options.syncsFirst) return;
     if (this.#isSyncing || this.#unsyncedBytes + size < MAX_NOTE_BYTES) return;
     this.#isSyncing = true;
     this.#unsyncedBytes = 0;

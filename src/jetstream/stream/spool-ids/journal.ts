@@ -113,13 +113,14 @@ export class RunJournal {
     this.#isStopped = true;
   }
 
-  /** The ID of a message that has left the stream could not be read again, so it is saved at once. */
+  /** The ID of a message that has left the stream could not be read again, so it is saved at once, unless syncs have an interval. */
   #check(): void {
-    const { store, host } = this.#stream;
+    const { store, host, options } = this.#stream;
     const { seq, gaps, at } = this.#unsaved;
     const isChanged = this.#changed.length > 0;
     const isFull = this.#unsavedBytes >= MAX_UNSAVED_BYTES;
-    const mayBeGone = isChanged && (!store.has(seq) || store.numDeleted > gaps);
+    const mayBeGone =
+      options.syncsFirst && isChanged && (!store.has(seq) || store.numDeleted > gaps);
     const isDue = isFull || mayBeGone || (isChanged && host.now() - at >= MAX_UNSAVED_TIME);
     if (!isDue || this.#isSaving || this.isPaused) {
       if (isChanged || isFull) this.#timer.set(CHECK_INTERVAL);
