@@ -42,7 +42,8 @@ export class StreamPongs {
 
   /** Returns false if the PONG need not wait. A link must always pass an equivalent function. */
   hold(link: Link, send: () => void): boolean {
-    const feeder = this.#feeders.get(link);
+    // A reload may have turned JetStream off. Its stop has committed all messages.
+    const feeder = this.#port.isStopped ? undefined : this.#feeders.get(link);
     if (feeder === undefined || (feeder.streams.size === 0 && !feeder.isCommitting)) return false;
     feeder.pings++;
     if (!feeder.isCommitting) this.#commit(link, feeder, send);

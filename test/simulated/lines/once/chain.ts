@@ -11,8 +11,9 @@ import type { Spool } from "../../../../src/spool/index.ts";
 import { Random } from "../../../../src/testing/simulator/random.ts";
 import { type Accept, connectOver, HOUR, SECOND, startSimulated, stopAll } from "../site.ts";
 import { useVirtualDisk } from "../virtual-disk.ts";
-import { run, runUntil, seedMathRandom } from "../virtual-time.ts";
+import { run, runUntil, seedMathRandom, settled } from "../virtual-time.ts";
 
+const { loadConfigText } = await import("../../../../src/config/index.ts");
 const { Client, Tally } = await import("../client.ts");
 const { Line } = await import("../line.ts");
 
@@ -100,6 +101,14 @@ export class Chain {
     this.servers.set(name, server);
     const needsLogin = name === "hub" && this.#options.login !== undefined;
     this.#clients.set(name, new Client(server, needsLogin ? { user: "app", pass: "p" } : {}));
+  }
+
+  /** Reloads a server with an edited file. */
+  async reload(name: Name, edit: (text: string) => string): Promise<void> {
+    const server = this.servers.get(name) as FrondServer;
+    const text = edit(this.#configOf(name));
+    const { options, origin } = loadConfigText(server.platform.files.config, text);
+    await settled(server.reload(options, origin));
   }
 
   /** Returns the name of the copy. */

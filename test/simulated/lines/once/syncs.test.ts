@@ -71,3 +71,38 @@ test("messages of a leaf node that are not spooled start no sync at once", async
   equal(synced.count, 0);
   equal(await messagesOf(chain), 1200);
 });
+
+test("a link keeps getting PONGs after a reload has turned JetStream off", async (t) => {
+  const chain = await Chain.start(t, { stream: { subjects: ["live.>"], no_ack: true } });
+  const link = chain.servers.get("device")?.remotes.all[0]?.link;
+  chain.at("device").publishWithHeader("live.a", "Nats-Msg-Id: 1", "reply");
+  await run(500);
+  equal(await messagesOf(chain), 1);
+  await chain.reload("hub", (text) => text.replace(/jetstream \{[^}]*\}/, ""));
+  await run(10 * MINUTE);
+  equal(link?.state, "active");
+});
+
+for (const stream of [{ max_msgs_per_subject: 1 }, { retention: "workqueue" }])
+  test(`the IDs of messages that leave a stream keep to a sync interval (${Object.keys(stream).join()})`, async (t) => {
+    const chain = await Chain.start(t, { stream, jetstream: 'sync_interval: "2m"' });
+    const hub = chain.at("hub");
+    hub.subscribe("jobs");
+    const config = { durable_name: "C", deliver_subject: "jobs", ack_policy: "explicit" };
+    await hub.api("CONSUMER.CREATE.T.C", { stream_name: "T", config });
+    await run(5 * SECOND);
+    let syncs = 0;
+    t.mock.method(NodeDisk.prototype, "sync", (path: string, done: (error: null) => void) => {
+      if (path.includes("/T-")) syncs++;
+      clock.after(1, () => done(null));
+    });
+    for (let round = 0; round < 30; round++) {
+      chain.publish(10);
+      await run(SECOND);
+      for (let seq = chain.published - 9; seq <= chain.published; seq++)
+        hub.publish(`$JS.ACK.T.C.1.${seq}.${seq}.0.0`, "");
+    }
+    await run(SECOND);
+    ok((await messagesOf(chain)) <= 1);
+    equal(syncs, 0);
+  });
