@@ -78,7 +78,12 @@ export class Continuity {
   }
 
   checkFailed(): void {
-    if (++this.#failedChecks < MAX_FAILED_CHECKS) return;
+    if (++this.#failedChecks >= MAX_FAILED_CHECKS) this.skipCheck();
+  }
+
+  /** The follower goes on unchecked until its next request for a consumer has succeeded. */
+  skipCheck(): void {
+    this.#failedChecks = MAX_FAILED_CHECKS;
     this.#warn(
       "cannot check whether the origin was restored, because it refuses or ignores a further consumer",
     );
