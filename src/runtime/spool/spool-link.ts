@@ -45,6 +45,8 @@ const MAX_REQUEST_BYTES = 256;
 const START_TIME: Millis = 2000;
 const START_ROUND_TRIPS = 4;
 const INBOX_WAIT: Millis = 1000;
+/** While a site's uplink is down, the site's own streams have this long to answer. */
+const FEED_DELAY: Millis = 1000;
 /** With `confirm: auto`, a refused inbox is tried again at doubling intervals. */
 const MIN_INBOX_RETRY: Millis = 10_000;
 const MAX_INBOX_RETRY: Millis = 300_000;
@@ -99,6 +101,8 @@ export class SpoolLink implements HubLink {
   siteWindow: SiteWindow | null = null;
   #resends: number;
   #wasDown = false;
+  /** Since when the spool is held up in an outage of the site's uplink, and has had no answer. */
+  #heldUpAt: Millis = Infinity;
   readonly #owner: LinkOwner;
   readonly #startedAt: Millis;
   readonly #logged = new Set<string>();
@@ -363,6 +367,7 @@ export class SpoolLink implements HubLink {
     const end = m.payloadStart + m.size;
     const { hub, batches } = this.#owner.spool;
     if (hub === null) return null;
+    if (!isOfRequest) this.#heldUpAt = Infinity;
     if (bytes[at] === HYPHEN) {
       batches?.answer(inbox.batchIdOf(m), inbox.batchPlaceOf(m), bytes, start, end);
       return null;
@@ -420,7 +425,10 @@ export class SpoolLink implements HubLink {
 
   #askSite(onward: NonNullable<LeafState["onward"]>): void {
     const { spool } = this.#owner;
-    if (onward.isDown || onward.isStalled) this.#feedIfHeldUp(onward.kind);
+    const { now } = this.engine;
+    const isHeldUp = (onward.isDown || onward.isStalled) && spool.isHeldUp;
+    this.#heldUpAt = isHeldUp ? Math.min(this.#heldUpAt, now) : Infinity;
+    if (now - this.#heldUpAt >= FEED_DELAY) this.#startFeed(onward.kind);
     this.fed?.pruneIfDoubled((from) => spool.queue.log.index.next(from));
     if (spool.queue.count === 0) this.siteWindow = this.seenAtSite = null;
     if (this.siteWindow?.needsPong === true) this.askToConfirm(true);
@@ -431,10 +439,10 @@ export class SpoolLink implements HubLink {
    * The site's subscribers must not wait for answers that cannot come. The spool then sends its messages
    * for them alone, until the site asks for all of them again. A site with a spool sends receipts instead.
    */
-  #feedIfHeldUp(kind: UplinkKind): void {
+  #startFeed(kind: UplinkKind): void {
     const { spool } = this.#owner;
     if (this.fed !== null || kind !== "queue" || spool.settings.confirm !== "auto") return;
-    if (!this.hasInbox || spool.isStopping || !spool.isHeldUp) return;
+    if (!this.hasInbox || spool.isStopping) return;
     this.fed = this.collectSeen();
     const prefix = JSON.stringify(this.useInbox().prefix);
     sendOnward(this.engine, this.link, "feed", `,"reply_prefix":${prefix}`);

@@ -48,7 +48,7 @@ export const MESSAGE_STATES: StateTable<MessageState, MessageEvent> = {
     remove: "gone",
   },
   skipped: { rewind: "queued", hold: "held", remove: "gone" },
-  fed: { rewind: "queued", hold: "held", remove: "gone" },
+  fed: { rewind: "queued", hold: "held", confirm: "gone", remove: "gone" },
   held: {
     retry: "inFlight",
     release: "queued",

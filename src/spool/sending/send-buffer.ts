@@ -210,6 +210,10 @@ export class SendBuffer {
     return true;
   }
 
+  confirmFed(seq: number): void {
+    this.#confirm(seq, true);
+  }
+
   /** Removes what the peer has confirmed, and holds what has timed out. Returns when the next timeout is due. */
   settle(now: Millis): Millis {
     const { peer } = this;

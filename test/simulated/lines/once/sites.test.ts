@@ -1,6 +1,7 @@
 /** `confirm: auto` below a site without a spool, and with a login that has no inbox. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { accountHash } from "../../../../src/core/index.ts";
 import type { FrondServer } from "../../../../src/server/server.ts";
 import { slowTest } from "../../../support/slow.ts";
 import { MINUTE, SECOND, stopAll } from "../site.ts";
@@ -279,4 +280,52 @@ test("a stream that is too busy tells a login without an inbox", async (t) => {
     chain.log.some((line) => line.includes("too many requests")),
     chain.log.join("\n"),
   );
+});
+
+for (const spool of ["", "batch: true"])
+  for (const hubBacklog of [0, 5000])
+    test(`a site's own stream confirms its messages while the uplink is down (${hubBacklog} for the hub) ${spool}`, async (t) => {
+      const siteFile = "jetstream { domain: site }";
+      const chain = await Chain.start(t, { site: "queue", siteFile, spool, up: 9.6 });
+      const site = chain.at("site");
+      await site.api("STREAM.CREATE.U", { name: "U", subjects: ["u.>"], allow_batched: true });
+      chain.publish(2, ["t.a", "u.a"]);
+      await chain.drain();
+      chain.cut(chain.lan);
+      chain.publish(hubBacklog);
+      chain.publish(5000, ["u.a"]);
+      await run(SECOND);
+      if (hubBacklog === 0) chain.cut();
+      chain.lan.isOn = true;
+      const hubState = async () => (await chain.at("hub").api("STREAM.INFO.T")).state;
+      for (let i = 0; hubBacklog > 0 && i < 60 && (await hubState()).messages < 2; i++)
+        await run(SECOND);
+      chain.cut();
+      await run(MINUTE);
+      equal((await site.api("STREAM.INFO.U")).state.messages, 5001);
+      ok((chain.spoolOf("device")?.queue.count ?? 0) <= hubBacklog);
+      await chain.drain();
+      equal((await hubState()).messages, 1 + hubBacklog);
+    });
+
+test("a mirror whose login may create only its own consumer resumes at once", async (t) => {
+  const name = `JS_MIRROR_${accountHash("M $G site")}`;
+  const publish = `["$JS.FC.>", "$JS.hub.API.CONSUMER.CREATE.T.${name}.t.a"]`;
+  const hub = `authorization { users: [{ user: app, password: p },
+    { user: edge, password: p, permissions { publish: ${publish} } }] }`;
+  const options = { hub, jetstream: "domain: hub", siteFile: "jetstream { domain: site }" };
+  const chain = await Chain.start(t, { ...options, site: "queue", login: "edge:p" });
+  const site = chain.at("site");
+  const mirror = { name: "T", filter_subject: "t.a", external: { api: "$JS.hub.API" } };
+  await site.api("STREAM.CREATE.M", { name: "M", mirror });
+  for (let count = 1; count <= 3; count++) {
+    chain.cut();
+    chain.at("hub").publish("t.a", "");
+    await run(MINUTE);
+    chain.wan.isOn = true;
+    const uplink = () => chain.servers.get("site")?.remotes.all[0]?.link;
+    ok(await runUntil(() => uplink()?.isRegistered === true, MINUTE));
+    await run(3 * SECOND);
+    equal((await site.api("STREAM.INFO.M")).state.messages, count);
+  }
 });
