@@ -1,5 +1,5 @@
 /** What only a Frond server can tell an account about its storage. `frond fleet` turns it into warnings. */
-import { friendlyBytes, type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
+import { type JsonObject, type Millis, omitEmpty, sizeText } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { MAX_SUBJECT_BYTES } from "../store/index.ts";
 import { evictedEarly } from "../stream/limits.ts";
@@ -50,7 +50,7 @@ function refusalOf(account: JetStreamAccount): string | undefined {
   const { diskLimit, usage } = server;
   if (!diskLimit.admits(usage.file.used / FULL)) {
     const limit = diskLimit.isDerived ? "their share of the disk" : "max_file_store";
-    return `its streams have reached ${limit} (${friendlyBytes(diskLimit.bytes)})`;
+    return `its streams have reached ${limit} (${sizeText(diskLimit.bytes)})`;
   }
   return memory.subjects.fits(MAX_SUBJECT_BYTES)
     ? undefined
@@ -60,7 +60,7 @@ function refusalOf(account: JetStreamAccount): string | undefined {
 function shortageOf({ server, options, streams }: JetStreamAccount): string | undefined {
   const { diskLimit, usage } = server;
   const { free, size } = options.diskSpace();
-  const left = `${friendlyBytes(free)} of ${friendlyBytes(size)} are free`;
+  const left = `${sizeText(free)} of ${sizeText(size)} are free`;
   if (free < Math.min(MIN_FREE_SHARE * size, MIN_FREE_BYTES)) {
     const evicting = [...streams.values()].find((stream) => evictedEarly(stream) > 0);
     if (evicting === undefined) return left;
@@ -69,9 +69,9 @@ function shortageOf({ server, options, streams }: JetStreamAccount): string | un
   for (const { name, config, store } of streams.values()) {
     const growth = config.max_bytes - store.bytes;
     if (config.storage === "file" && growth > free)
-      return `${left}, and ${name} may still grow by ${friendlyBytes(growth)}`;
+      return `${left}, and ${name} may still grow by ${sizeText(growth)}`;
   }
   return diskLimit.admits(usage.file.used / NEARLY_FULL)
     ? undefined
-    : `its streams use ${friendlyBytes(usage.file.used)} of the ${friendlyBytes(diskLimit.bytes)} that they may`;
+    : `its streams use ${sizeText(usage.file.used)} of the ${sizeText(diskLimit.bytes)} that they may`;
 }

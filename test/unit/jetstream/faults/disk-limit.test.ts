@@ -62,7 +62,7 @@ test("the account learns of a disk that is nearly full, too small or failing", (
   h.addStream({ max_bytes: 30e6 });
   deepEqual(health(h), {});
   space.free = 20e6;
-  match(health(h).short_of_disk, /S may still grow by 28/);
+  match(health(h).short_of_disk, /S may still grow by 28.6 MiB/);
   h.updateStream({ max_bytes: 1e6 });
   space.free = 9e6;
   match(health(h).short_of_disk, /are free$/);
