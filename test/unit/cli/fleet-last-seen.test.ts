@@ -6,7 +6,7 @@ import { PATIENT } from "../../support/until.ts";
 import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";
 
-async function fleetWithReadings(t: TestContext, names: readonly string[]) {
+async function fleetWithReadings(t: TestContext, names: readonly string[], reading = "1") {
   const deny = ["$JS.API.DIRECT.GET.READINGS", "$JS.API.STREAM.MSG.GET.READINGS"];
   const users = [
     { user: "office", password: "p" },
@@ -26,7 +26,7 @@ async function fleetWithReadings(t: TestContext, names: readonly string[]) {
   for (const name of names) await js.nc.request(`fleet.status.${name}`, '{"version":1}', PATIENT);
   const reported = Date.now();
   await until("a later time", () => Date.now() > reported + 5);
-  for (const name of names) await js.nc.request(`telemetry.${name}.level`, "1", PATIENT);
+  for (const name of names) await js.nc.request(`telemetry.${name}.level`, reading, PATIENT);
   return { js, fleet, login };
 }
 
@@ -46,4 +46,26 @@ test("the list reads the readings of at most 64 devices", async (t) => {
   const later = devices.filter(({ last_seen = "", status_time = "" }) => last_seen > status_time);
   equal(later.length, 64);
   ok(later.some(({ name }) => name === "d79"));
+});
+
+const NAMES = Array.from({ length: 20 }, (_, i) => `d${i}`);
+
+test("the list fetches only one of many large readings", async (t) => {
+  const { js, fleet } = await fleetWithReadings(t, NAMES, "x".repeat(200_000));
+  const before = js.nc.stats().inBytes;
+  await fleet.list();
+  ok(js.nc.stats().inBytes - before < 400_000);
+});
+
+test("a login that may not read readings is refused only once", async (t) => {
+  const { nc } = await (await fleetWithReadings(t, NAMES)).login("lister");
+  let refusals = 0;
+  const counting = (async () => {
+    for await (const { type } of nc.status()) if (type === "error") refusals++;
+  })();
+  await new FleetManager(nc, PATIENT).list();
+  await nc.flush();
+  await nc.close();
+  await counting;
+  equal(refusals, 1);
 });
