@@ -44,9 +44,9 @@ export interface LockedDisk extends Disk {
 
 /**
  * Creates and locks a directory. Rejects with an error whose message is fit for the log. Unless that
- * is an item fault, it stops the start.
+ * is an item fault, it stops the start. `isDefault` says that no option names the directory.
  */
-export type OpenDisk = (directory: string) => Promise<LockedDisk>;
+export type OpenDisk = (directory: string, isDefault?: boolean) => Promise<LockedDisk>;
 
 /** What a browser does without: spools for incoming leaf nodes, and following a new directory. */
 export interface SpoolExtras {

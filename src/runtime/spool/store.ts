@@ -26,7 +26,7 @@ import type { DeviceSpools, FolderReader, Leave, Open, OpenFolder } from "./fold
 import type { ServerSpoolHost } from "./host.ts";
 import { labelOf, type LinkSpool } from "./link-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
-import type { WantedSpool } from "./wanted.ts";
+import { hasDefaultDirectory, type WantedSpool } from "./wanted.ts";
 
 const MAX_LOGGED_FOLDERS = 10;
 /** The number of spools whose files are written at the same time. */
@@ -111,7 +111,8 @@ export class SpoolStore {
     for (const directory of new Set(wanted.map((one) => one.directory))) {
       const normal = this.#normal(directory);
       if (normal === "" || this.#disks.has(normal)) continue;
-      this.#disks.set(normal, await this.#lockOrStandIn(normal));
+      const here = wanted.filter((one) => this.#normal(one.directory) === normal);
+      this.#disks.set(normal, await this.#lockOrStandIn(normal, here.every(hasDefaultDirectory)));
     }
   }
 
@@ -364,9 +365,9 @@ export class SpoolStore {
     this.#failed();
   }
 
-  async #lockOrStandIn(directory: string): Promise<LockedDisk> {
+  async #lockOrStandIn(directory: string, isDefault = false): Promise<LockedDisk> {
     try {
-      return await this.#openDisk(directory);
+      return await this.#openDisk(directory, isDefault);
     } catch (error) {
       if (!isItemFault(error)) throw error;
       const { config } = this.#server.platform.files;

@@ -10,6 +10,7 @@ import {
   spoolDirectory,
   type SpoolOptions,
 } from "../../config/index.ts";
+import { DEFAULT_SPOOL_DIRECTORY } from "../../config/spool-options.ts";
 import { type Latin1, type Link, withName } from "../../core/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
@@ -50,6 +51,10 @@ export interface WantedSpool {
   /** All of `leafnodes.spools`. */
   readonly entries: readonly LeafSpoolOptions[];
 }
+
+/** Whether neither `dir` nor `store_dir` has chosen the directory. */
+export const hasDefaultDirectory = ({ directory, options }: WantedSpool): boolean =>
+  options.dir === null && directory === DEFAULT_SPOOL_DIRECTORY;
 
 interface IdentifiedRemote {
   readonly identity: string;

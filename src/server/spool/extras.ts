@@ -1,18 +1,18 @@
 /** The parts of the spool that only a Node server loads. */
 import { LeafSpools } from "../../runtime/spool/leaf-spools.ts";
 import type { SpoolExtras, SpoolServer } from "../../runtime/spool/slot.ts";
-import type { WantedSpool } from "../../runtime/spool/wanted.ts";
+import { hasDefaultDirectory, type WantedSpool } from "../../runtime/spool/wanted.ts";
 import type { MovesHost } from "./folder-moves.ts";
 import { adoptMovedSpools, rememberSpools } from "./moved-spools.ts";
 
 interface ExtrasServer extends SpoolServer, MovesHost {
-  standInForSpools(directory: string): object | undefined;
+  readonly standInDisks: object | undefined;
 }
 
 export function spoolExtras(server: ExtrasServer): SpoolExtras {
   // A test server must neither take over a real folder nor leave a trace of one.
   const isTested = (wanted: readonly WantedSpool[]): boolean =>
-    wanted.some(({ directory }) => server.standInForSpools(directory) !== undefined);
+    server.standInDisks !== undefined && wanted.some(hasDefaultDirectory);
   return {
     LeafSpools,
     adoptMovedSpools: async (options, wanted, configFile) =>

@@ -1,6 +1,8 @@
 /** `frond/testing` as a user's test uses it: the options of a real link, crashes and restarts. */
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
-import { existsSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { startServer } from "../../../../src/server/index.ts";
 import {
@@ -36,6 +38,27 @@ test("a link with a login and a spool delivers through crashes of both ends, wit
   await nextLeaf.drainSpools();
   deepEqual(await (await Client.of(t, nextHub)).texts("S"), numbers(1, 5));
   ok(!existsSync("spool"));
+});
+
+test("a folder that is named gets files, even if it is the default one", async (t) => {
+  const [cwd, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), "frond-named-"))];
+  process.chdir(folder);
+  t.after(() => {
+    process.chdir(cwd);
+    rmSync(folder, { recursive: true });
+  });
+  for (const [storeDir, dir] of [
+    [null, "spool"],
+    [null, "./spool"],
+    [".", null],
+  ] as const) {
+    const { leaf } = await testLeaf((done) => t.after(done), {
+      leaf: { storeDir, leafnodes: { remotes: [{ spool: { subjects: ["S"], dir } }] } },
+    });
+    await leaf.stop();
+    ok(existsSync("spool"), `${storeDir}, ${dir}`);
+    rmSync("spool", { recursive: true });
+  }
 });
 
 test("a restart keeps the ports and file streams, and a crash keeps each acknowledged message", async (t) => {
