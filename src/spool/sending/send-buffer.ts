@@ -266,8 +266,16 @@ export class SendBuffer {
     const state = queue.state(row);
     // A batch is confirmed by counting its rows, so a late answer must not take one out.
     if (state === ACKNOWLEDGED || state === BY_BATCH) return true;
-    if (typeof answer === "string") queue.acknowledge(row, answer);
-    else this.#fail(queue, row, answer);
+    if (typeof answer !== "string") this.#fail(queue, row, answer);
+    else if (
+      answer === "stream" &&
+      this.hub.link.isUplinkDown &&
+      queue.removal(row) === undefined
+    ) {
+      // The rows before it wait for the whole outage, and it must not take their room in the spool.
+      queue.withdraw(row);
+      this.#confirm(seq, true);
+    } else queue.acknowledge(row, answer);
     return true;
   }
 
