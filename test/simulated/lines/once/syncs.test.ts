@@ -90,15 +90,16 @@ for (const stream of [{ max_msgs_per_subject: 1 }, { retention: "workqueue" }])
     hub.subscribe("jobs");
     const config = { durable_name: "C", deliver_subject: "jobs", ack_policy: "explicit" };
     await hub.api("CONSUMER.CREATE.T.C", { stream_name: "T", config });
-    await run(5 * SECOND);
+    await run(30 * SECOND);
     let syncs = 0;
     t.mock.method(NodeDisk.prototype, "sync", (path: string, done: (error: null) => void) => {
-      if (path.includes("/T-")) syncs++;
+      if (path.includes("/T-") && !path.includes("/consumers/")) syncs++;
       clock.after(1, () => done(null));
     });
     for (let round = 0; round < 30; round++) {
       chain.publish(10);
       await run(SECOND);
+      ok(await runUntil(() => chain.spoolOf("device")?.queue.count === 0, MINUTE));
       for (let seq = chain.published - 9; seq <= chain.published; seq++)
         hub.publish(`$JS.ACK.T.C.1.${seq}.${seq}.0.0`, "");
     }
