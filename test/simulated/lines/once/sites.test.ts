@@ -298,8 +298,8 @@ for (const spool of ["", "batch: true"])
       if (hubBacklog === 0) chain.cut();
       chain.lan.isOn = true;
       const hubState = async () => (await chain.at("hub").api("STREAM.INFO.T")).state;
-      for (let i = 0; hubBacklog > 0 && i < 60 && (await hubState()).messages < 2; i++)
-        await run(SECOND);
+      if (hubBacklog > 0)
+        for (let i = 0; i < 60 && (await hubState()).messages < 2; i++) await run(SECOND);
       chain.cut();
       await run(MINUTE);
       equal((await site.api("STREAM.INFO.U")).state.messages, 5001);
