@@ -82,15 +82,13 @@ export function redactedUrl(text: string): string {
 }
 
 function redactList(text: string, port: RegExp): string {
-  return (
-    text
-      .split(NEXT_URL)
-      .map((url, at) => (at === 0 ? url.trimEnd() : url.trim()))
-      // In free text, anything may precede a scheme. In a URL, `://` after a colon is a password.
-      .map((url) => redactOne(port === PORT ? url.replace(NO_SCHEME, `$1${HIDDEN}@`) : url))
-      .map((url, at, all) => redactNoPort(url, port, port === PORT && at < all.length - 1))
-      .join(",")
-  );
+  return text
+    .split(NEXT_URL)
+    .map((url, at) => (at === 0 ? url.trimEnd() : url.trim()))
+    // In free text, anything may precede a scheme. In a URL, `://` after a colon is a password.
+    .map((url) => redactOne(port === PORT ? url.replace(NO_SCHEME, `$1${HIDDEN}@`) : url))
+    .map((url, at, all) => redactNoPort(url, port, port === PORT && at < all.length - 1))
+    .join(",");
 }
 
 const NO_SCHEME = /^([^:]*:)(?!\/\/)(?=.*:\/\/).*@/s;
