@@ -1,5 +1,5 @@
 # An image of frond-server and frond. docs/deployment.md explains how to use it.
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /src
 COPY . .
 RUN npm ci --ignore-scripts && npm pack
@@ -7,7 +7,7 @@ RUN npm install --global --prefix /opt/frond ./frond-*.tgz
 # The NATS Helm chart runs `nats-server` to start lame duck mode.
 RUN ln -s frond-server /opt/frond/bin/nats-server
 
-FROM node:24-slim
+FROM node:26-slim
 # Compose files for nats-server check its health with wget or nc, and `--signal` finds the server with pgrep.
 RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd procps wget && rm -rf /var/lib/apt/lists/*
 # With -N, `echo PING | nc` ends after its input, as it does in Alpine.

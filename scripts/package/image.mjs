@@ -40,7 +40,7 @@ const servers = [registry, MIRROR].map((text, index) => {
 const MAKE_BASE = `
   if [ ! -e debian ]; then
     rm -rf debian.part
-    debootstrap --variant=minbase bookworm debian.part ${MIRROR}
+    debootstrap --variant=minbase --include=libatomic1 bookworm debian.part ${MIRROR}
     mv debian.part debian
   fi
   rm -rf base.part && cp -a debian base.part && cd base.part
