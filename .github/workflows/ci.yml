@@ -26,7 +26,7 @@ jobs:
     timeout-minutes: 180
     # .ci/run installs Debian 12 packages as root. The scenarios need namespaces and /dev/net/tun.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -36,9 +36,11 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: stable
+          go-version: "1.27"
           cache: false
-      - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
       - run: git config --global --add safe.directory "*"
       - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
 
@@ -57,7 +59,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci && npm test
 
   # These tests run on virtual time, so a larger scale only costs CPU time.
@@ -65,7 +67,7 @@ jobs:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 300
-    container: node:24-bookworm
+    container: node:26-bookworm
     env:
       FROND_SCALE: 10
     steps:
@@ -79,7 +81,7 @@ jobs:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v5
         with:

@@ -17,7 +17,7 @@ import { fileURLToPath } from "node:url";
 export const NATS_SERVER_VERSION = "2.15.3";
 export const NATS_CLI_VERSION = "0.5.1";
 const NSC_VERSION = "2.15.0";
-const RUFF_VERSION = "0.17.8";
+const RUFF_VERSION = "0.17.9";
 const NATS_PY_VERSION = "2.17.0";
 /** The version of each older series that the tests run. */
 const OLDER_SERVERS = {

@@ -93,7 +93,7 @@ func main() {
 	}
 }
 `;
-const GO_MODULE = "module claims\n\ngo 1.21\n\nrequire github.com/nats-io/jwt/v2 v2.8.3\n";
+const GO_MODULE = "module claims\n\ngo 1.27\n\nrequire github.com/nats-io/jwt/v2 v2.8.3\n";
 const KINDS: readonly ClaimsKind[] = [
   "operator",
   "account",

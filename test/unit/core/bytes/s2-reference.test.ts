@@ -64,7 +64,7 @@ func main() {
 }
 `;
 const GO_MODULE =
-  "module s2reference\n\ngo 1.21\n\nrequire github.com/klauspost/compress v1.18.0\n";
+  "module s2reference\n\ngo 1.27\n\nrequire github.com/klauspost/compress v1.18.0\n";
 
 const reference = goProgram("s2", GO_PROGRAM, GO_MODULE);
 const missing = "missing" in reference ? reference.missing : false;
