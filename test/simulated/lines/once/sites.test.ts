@@ -308,6 +308,34 @@ for (const spool of ["", "batch: true"])
       equal((await hubState()).messages, 1 + hubBacklog);
     });
 
+for (const spool of ["", "batch: true"])
+  test(`a hub that was frozen gets what a site's own stream has stored meanwhile ${spool}`, async (t) => {
+    const siteFile = "jetstream { domain: site }";
+    const chain = await Chain.start(t, { site: "queue", siteFile, spool, up: 64 });
+    const site = chain.at("site");
+    await site.api("STREAM.CREATE.U", { name: "U", subjects: ["u.>"], allow_batched: true });
+    const seen = chain.at("hub").subscribe("u.>");
+    await run(3 * SECOND);
+    chain.publish(2, ["t.a", "u.a"]);
+    await chain.drain();
+    chain.cut(chain.lan);
+    chain.publish(3000);
+    chain.publish(500, ["u.a"]);
+    await run(SECOND);
+    chain.lan.isOn = true;
+    const link = () => chain.servers.get("device")?.remotes.all[0]?.link;
+    ok(await runUntil(() => link()?.isRegistered === true, MINUTE));
+    await run(100);
+    chain.wan.pauseHub();
+    await run(10 * SECOND);
+    const stored = async () => (await site.api("STREAM.INFO.U")).state.messages;
+    equal(await stored(), 501);
+    chain.wan.resumeHub();
+    await chain.drain();
+    ok(await runUntil(() => seen.count === 501, MINUTE), `the hub has ${seen.count}`);
+    deepEqual([seen.repeats, await stored()], [0, 501]);
+  });
+
 test("a mirror whose login may create only its own consumer resumes at once", async (t) => {
   const name = `JS_MIRROR_${accountHash("M $G site")}`;
   const publish = `["$JS.FC.>", "$JS.hub.API.CONSUMER.CREATE.T.${name}.t.a"]`;
