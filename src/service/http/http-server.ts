@@ -14,7 +14,7 @@ import { Refusal } from "../refusal.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
 import { plainAddress, ByteWriter, stackOf } from "../../core/index.ts";
 import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
-import { SECURE_CIPHERS } from "../../transports/node/tls/tls-options.ts";
+import { defaultCiphers } from "../../transports/node/tls/tls-options.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -155,7 +155,7 @@ export class HttpServer {
 }
 
 const secureContext = (certificate: Certificate): SecureContext =>
-  createSecureContext({ ...certificate, ciphers: SECURE_CIPHERS, honorCipherOrder: true });
+  createSecureContext({ ...certificate, ciphers: defaultCiphers(), honorCipherOrder: true });
 
 const answerTimers = new WeakMap<Socket, Set<NodeJS.Timeout>>();
 

@@ -2,7 +2,7 @@
 import { rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { test, type TestContext } from "node:test";
-import { connect } from "node:tls";
+import nodeTls, { connect } from "node:tls";
 import { issue, saved } from "../../transports/x509.ts";
 import { logged, start } from "../peers.ts";
 
@@ -50,4 +50,18 @@ test("allow_insecure_cipher_suites admits an old device, also after a reload", a
   const { server } = await start(t, optionsWith({}));
   await server.update({ tls: { allowInsecureCipherSuites: true } });
   await visit(t, server.inner.clientPort, INSECURE);
+});
+
+test("a list that Node was given still applies, without its insecure suites", async (t) => {
+  const usual = nodeTls.DEFAULT_CIPHERS;
+  t.after(() => (nodeTls.DEFAULT_CIPHERS = usual));
+  const portWith = async (list: string): Promise<number> => {
+    nodeTls.DEFAULT_CIPHERS = list;
+    return (await start(t, optionsWith({}))).server.inner.clientPort;
+  };
+  const listed = "ECDHE-RSA-AES256-GCM-SHA384";
+  const port = await portWith(`${listed}:${INSECURE}`);
+  await visit(t, port, listed);
+  await rejects(visit(t, port, `ECDHE-RSA-AES128-SHA:${INSECURE}`), /handshake failure/);
+  await rejects(visit(t, await portWith("TLS_AES_256_GCM_SHA384"), listed), /alert/);
 });
