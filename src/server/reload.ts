@@ -169,7 +169,8 @@ function reloadRemotes(server: ReloadHost, options: Options): void {
   }
   const replaced = predecessors([...wanted.values()], removed);
   for (const given of wanted.values()) {
-    const next = withStateOf(replaced.get(given), given);
+    // The new remote may be another hub, so an earlier `enable` does not override its `disabled`.
+    const next = given.disabled ? given : withStateOf(replaced.get(given), given);
     server.remotes.add(next).isConfiguredOff = given.disabled;
     if (next.disabled && !given.disabled)
       server.log("notice", "", `LeafNode Remote ${remoteName(given)} stays disabled`);

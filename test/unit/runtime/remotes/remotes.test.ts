@@ -113,6 +113,16 @@ test("a disabled remote stays so when a reload changes its URL or login, and no 
   assert.deepEqual(await areOffWith(...rotated), [false, false, false]);
 });
 
+test("a new remote with disabled does not inherit the enable of the one that it replaces", async (t) => {
+  const options = (port: number) => ({
+    leafnodes: { remotes: [{ url: `nats://127.0.0.1:${port}`, disabled: true }] },
+  });
+  const leaf = await server(t, options(1));
+  leaf.remotes.enable(1);
+  await leaf.reload(options(2));
+  assert.equal(leaf.remotes.list()[0]?.state, "disabled");
+});
+
 test("rotated credentials are used at once, and kept by a reload that names the old ones", async (t) => {
   const hub = await server(t, {
     ...hubOptions,
