@@ -411,3 +411,20 @@ test("a spool whose link may not subscribe to an inbox is reported with the perm
   );
   assert.deepEqual(fixes(scoped("_INBOX_{{name()}}.>"), creds), []);
 });
+
+test("confirm: stream without an inbox is an error at a nats-server hub", () => {
+  const dir = directory();
+  const [hub, leaf] = [join(dir, "hub.conf"), join(dir, "leaf.conf")];
+  const user = '{ user: u, password: p, permissions { subscribe: "commands.>" } }';
+  writeFileSync(hub, `leafnodes { port: 7422 }, authorization { users: [${user}] }`);
+  const severity = (confirm: string, ofNats: string[]): string | undefined => {
+    const spool = `spool { subjects: ["t.>"], confirm: ${confirm} }`;
+    writeFileSync(leaf, remote(`url: "nats://u:p@hub:7422", ${spool}`));
+    const findings = examine([hub, leaf], ofNats);
+    return findings.find(({ problem }) => problem.includes("no inbox"))?.severity;
+  };
+  assert.deepEqual(
+    [severity("stream", [hub]), severity("stream", []), severity("auto", [hub])],
+    ["error", "warning", "warning"],
+  );
+});

@@ -28,16 +28,19 @@ interface Source {
   readonly rule: string;
 }
 
-export function checkSpoolInboxes(exams: readonly Examination[]): void {
+/** `ofNats` has the files that nats-server runs. Its streams answer only to an inbox. */
+export function checkSpoolInboxes(exams: readonly Examination[], ofNats: readonly string[]): void {
   for (const leaf of exams) {
-    const hubs = exams.filter((other) => other !== leaf).map(({ loaded }) => loaded.options);
+    const others = exams.filter((other) => other !== leaf);
+    const hubs = others.map(({ loaded }) => loaded.options);
+    const hasOnlyNatsHubs = others.length > 0 && others.every(({ file }) => ofNats.includes(file));
     for (const [i, remote] of leaf.loaded.options.leafnodes.remotes.entries()) {
       if (remote.spool === null || remote.spool.confirm === "hub") continue;
       const denial = sourcesOf(remote, hubs).find(({ rules }) => !allowsInbox(rules));
       if (denial === undefined) continue;
       const isAuto = remote.spool.confirm === "auto";
       leaf.add(
-        "warning",
+        hasOnlyNatsHubs && !isAuto ? "error" : "warning",
         ["leafnodes", "remotes", i, "spool"],
         [
           `only a Frond hub's own streams can acknowledge: ${denial.where} no inbox`,
