@@ -2,8 +2,8 @@
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { asksForTls } from "../../config/tables/server-url.ts";
 
-/** As in nats-server, one wss:// URL gives TLS to all of the remote's WebSocket URLs. */
+/** One URL that names TLS gives it to all of the remote's WebSocket URLs, as wss:// does in nats-server. */
 export const dialsWithTls = ({ tls, urls }: LeafRemoteOptions, { scheme }: ServerUrl): boolean =>
   tls !== null ||
   asksForTls(scheme) ||
-  (scheme === "ws" && urls.some((url) => url.scheme === "wss"));
+  (scheme === "ws" && urls.some((url) => asksForTls(url.scheme)));

@@ -264,14 +264,3 @@ test("a tls:// route or gateway needs a tls block", () => {
     assert.deepEqual(warningsOf(text.replace("TLS", "tls { timeout: 2 },")), []);
   }
 });
-
-test("a remote's ws:// URL beside a tls:// one is reported, unless it gets TLS too", () => {
-  const leaf = (urls: string, more = "") => `leafnodes { remotes: [{ ${more} url: [${urls}] }] }`;
-  const mixed = '"tls://a", "ws://u:s3cret@b"';
-  const warning = onlyWarning(leaf(mixed));
-  assert.match(warning, /mixes tls:\/\/ and ws:\/\/.*write wss:\/\//);
-  assert.ok(!warning.includes("s3cret"));
-  assert.deepEqual(warningsOf(leaf(mixed, "tls { timeout: 2 },")), []);
-  for (const urls of [`${mixed}, "wss://c"`, '"nats://a", "ws://b"'])
-    assert.deepEqual(warningsOf(leaf(urls)), []);
-});

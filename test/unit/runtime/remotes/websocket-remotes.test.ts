@@ -153,6 +153,14 @@ test("a server that does not answer the upgrade is given up after first_info_tim
   await logged(log, /Error soliciting websocket connection: i\/o timeout/);
 });
 
+test("a ws:// URL beside a tls:// one is dialled with TLS", async (t) => {
+  const tls = makeCertificate();
+  const { server: hub } = await startHub(t, { leafnodes: LOCAL, websocket: { ...LOCAL, tls } });
+  const urls = [`ws://localhost:${hub.inner.websocketPort}`, "tls://localhost:1"];
+  const { log } = await startLeaf(t, { urls, noRandomize: true });
+  await logged(log, /unknown authority/);
+});
+
 test("wss, tls and a dead TCP URL in one remote are tried in order", async (t) => {
   const tls = makeCertificate();
   const { server: hub } = await startHub(t, {
