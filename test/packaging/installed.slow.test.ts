@@ -16,11 +16,8 @@ import { ROOT } from "../upgrade/release/releases.ts";
 
 const CLIENT = "@nats-io/transport-node";
 const MANIFEST = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
-/**
- * The clients that Frond shares with a program. `dependencies` ends at the newest version that
- * `@nats-io/jetstream` has too, because both packages pin `nats-core` to their own version.
- */
-const RANGE: string = MANIFEST.acceptDependencies[CLIENT];
+/** The clients that Frond shares with a program. */
+const RANGE: string = MANIFEST.dependencies[CLIENT];
 const timeout = 900_000;
 
 const PROGRAM = `
@@ -111,7 +108,7 @@ test("the program of docs/jetstream.md works with the newest packages", { timeou
   const program = `${/```js\n(.*?)```/s.exec(page)?.[1]}await server.stop();\n`;
   writeFileSync(join(dir, "package.json"), '{ "private": true, "type": "module" }');
   for (const name of ["main.js", "types.ts"]) writeFileSync(join(dir, name), program);
-  const packages = [await tarball(), "@nats-io/jetstream", "@nats-io/kv", "@nats-io/obj"];
+  const packages = [await tarball(), "@nats-io/jetstream"];
   await run(dir, "npm", "install", "--no-audit", "--no-fund", ...packages);
   const copies = await run(dir, "npm", "ls", "--parseable", "@nats-io/nats-core");
   equal(copies.trim().split("\n").length, 1, copies);
