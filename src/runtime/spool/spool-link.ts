@@ -145,6 +145,10 @@ export class SpoolLink implements HubLink {
     return this.onward?.isDown === true;
   }
 
+  get joiningSince(): Millis {
+    return this.onward?.joiningSince ?? -Infinity;
+  }
+
   /** Whether the site has asked for the unconfirmed messages, or has an uplink that no trial has seen. */
   get mustResend(): boolean {
     const { onward, fed } = this;

@@ -46,6 +46,7 @@ export class PlainLink implements HubLink {
   isClustered = false;
   uplink: HubLink["uplink"] = "";
   readonly isUplinkDown = false;
+  readonly joiningSince = -Infinity;
   fed: HubLink["fed"] = null;
   hasInbox = false;
   interestKey = 0;

@@ -15,6 +15,9 @@
  * the hub may want it. So does all that follows the word `feed`, with which a leaf node goes on sending for
  * the site's own subscribers. The site does not queue those messages.
  *
+ * A new uplink brings its hub's interest a round trip before it is ready. The site announces it with
+ * `joining`, because a backlog that is sent before the `resend` would reach the hub twice.
+ *
  * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
  */
 import { isText } from "../../bytes/ascii.ts";
@@ -142,8 +145,15 @@ export class Downlinks {
     if (downlink === null) return;
     const uplinks = this.#uplinksOf(link);
     const ready = readyIds(uplinks);
-    for (const { link: uplink } of uplinks)
-      if (uplink?.isRegistered === true && !isReady(uplink)) this.#ping(uplink);
+    for (const { link: uplink, hasSpool } of uplinks) {
+      if (uplink?.isRegistered !== true) continue;
+      const { id } = uplink;
+      if (isReady(uplink)) continue;
+      this.#ping(uplink);
+      if (hasSpool || id <= downlink.announced) continue;
+      downlink.announced = id;
+      sendOnward(this.#engine, link, "joining");
+    }
     downlink.waits = downlink.waits.filter((isOver) => !isOver());
     const isSettled = downlink.waits.length === 0;
     const isDown = uplinks.length > 0 && !uplinks.some(reachesHub);

@@ -2,6 +2,7 @@
  * The two ends of the exchange by which a site tells a leaf node below it what its uplinks have
  * confirmed. Its PONG only says that it has queued a message. `links/leaf/downlinks.ts` has the rules.
  */
+import type { Millis } from "../../contract/contract.ts";
 import type { Link } from "./link.ts";
 
 /** What a server does with messages for its uplinks: it has none, queues them all, or spools some. */
@@ -16,6 +17,8 @@ export class Onward {
   isDown = false;
   /** The site's uplinks were up when it last spoke, but their hubs did not answer. */
   isStalled = false;
+  /** When the site announced a new uplink, for which it has not asked for the messages yet. */
+  joiningSince: Millis = -Infinity;
   /** How often the site has asked for all unconfirmed messages again. */
   resends = 0;
   /** The last time was because a queue on the way had overflowed. */
@@ -47,6 +50,8 @@ export class Downlink {
   waits: (() => boolean)[] = [];
   /** The IDs of the uplinks that were ready when the link was last told to start again. */
   known: readonly string[] = [];
+  /** The ID of the last uplink that was announced to the link before it was ready. */
+  announced = 0;
   /** A reply subject that starts with this marks a message that only the uplinks lack. */
   replayPrefix = "";
   /** A reply subject that starts with this marks a message that the link will send again for the uplinks. */

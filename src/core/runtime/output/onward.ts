@@ -1,4 +1,5 @@
 /** Asks a site which messages its uplinks have confirmed. `links/leaf/downlinks.ts` is the other end. */
+import type { Millis } from "../../contract/contract.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { Onward } from "../../model/link/onward.ts";
@@ -25,12 +26,14 @@ export function askOnward(engine: OutputHost, link: Link, onward: Onward): void 
   sendOnward(engine, link, "ask", `,"question":${++onward.asked}`);
 }
 
-export function onwardAnswered(onward: Onward, fields: Fields): void {
+export function onwardAnswered(onward: Onward, fields: Fields, now: Millis): void {
   const word = fields.string("uplink");
+  if (word === "joining") return void (onward.joiningSince = now);
   if (word === "paused") return void (onward.isDown = true);
   if (word === "stalled") return void (onward.isStalled = true);
   if (word === "resend" || word === "overflow") {
     onward.resends++;
+    onward.joiningSince = -Infinity;
     onward.hasOverflowed = word === "overflow";
   } else if (onward.open === null || fields.int("question") !== onward.asked) return;
   else onward.confirmed = onward.open;

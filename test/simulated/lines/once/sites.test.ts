@@ -65,6 +65,42 @@ test("a subject without a stream leaves the spool when the site's hub has read i
   equal(seen.count, 1000);
 });
 
+for (const spool of ["", "confirm: stream"])
+  for (const stream of spool === "" ? [{}, null] : [{}])
+    test(`the backlog of an outage crosses the site's uplink once (stream: ${stream !== null}) ${spool}`, async (t) => {
+      const chain = await Chain.start(t, { site: "queue", stream, spool, up: 256 });
+      const seen = chain.at("hub").subscribe("t.>");
+      await run(3 * SECOND);
+      chain.publish(5);
+      await chain.drain();
+      chain.cut();
+      await run(2 * SECOND);
+      chain.publish(3000);
+      await run(30 * SECOND);
+      await chain.drain();
+      deepEqual([seen.count, seen.repeats], [3005, 0]);
+    });
+
+test("the site's subscribers wait only briefly for a hub that freezes as it connects", async (t) => {
+  const chain = await Chain.start(t, { site: "queue" });
+  const local = chain.at("site").subscribe("u.>");
+  chain.cut();
+  await run(2 * SECOND);
+  chain.publish(10);
+  await run(10 * SECOND);
+  chain.wan.isOn = true;
+  const uplink = () => chain.servers.get("site")?.remotes.all[0]?.link;
+  ok(await runUntil(() => uplink()?.isRegistered === true, MINUTE));
+  chain.wan.pauseHub();
+  await run(100);
+  chain.publish(1, ["u.a"]);
+  await run(6 * SECOND);
+  equal(local.count, 1);
+  chain.wan.resumeHub();
+  await chain.drain();
+  equal((await chain.stored()).count, 10);
+});
+
 test("a full stream behind a site loses nothing", async (t) => {
   const chain = await Chain.start(t, { site: "queue", stream: { max_msgs: 10, discard: "new" } });
   chain.publish(100);
