@@ -417,14 +417,17 @@ test("confirm: stream without an inbox is an error at a nats-server hub", () => 
   const [hub, leaf] = [join(dir, "hub.conf"), join(dir, "leaf.conf")];
   const user = '{ user: u, password: p, permissions { subscribe: "commands.>" } }';
   writeFileSync(hub, `leafnodes { port: 7422 }, authorization { users: [${user}] }`);
-  const severity = (confirm: string, ofNats: string[]): string | undefined => {
+  const severity = (confirm: string, ofNats: string[], ...more: string[]): string | undefined => {
     const spool = `spool { subjects: ["t.>"], confirm: ${confirm} }`;
     writeFileSync(leaf, remote(`url: "nats://u:p@hub:7422", ${spool}`));
-    const findings = examine([hub, leaf], ofNats);
+    const findings = examine([hub, leaf, ...more], ofNats);
     return findings.find(({ problem }) => problem.includes("no inbox"))?.severity;
   };
   assert.deepEqual(
     [severity("stream", [hub]), severity("stream", []), severity("auto", [hub])],
     ["error", "warning", "warning"],
   );
+  const neighbour = join(dir, "neighbour.conf");
+  writeFileSync(neighbour, remote('url: "nats://u:p@hub:7422"'));
+  assert.equal(severity("stream", [hub], neighbour), "error", "another device is no hub");
 });

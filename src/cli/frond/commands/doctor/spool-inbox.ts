@@ -33,7 +33,9 @@ export function checkSpoolInboxes(exams: readonly Examination[], ofNats: readonl
   for (const leaf of exams) {
     const others = exams.filter((other) => other !== leaf);
     const hubs = others.map(({ loaded }) => loaded.options);
-    const hasOnlyNatsHubs = others.length > 0 && others.every(({ file }) => ofNats.includes(file));
+    const listeners = others.filter(({ loaded }) => loaded.options.leafnodes.port !== 0);
+    const hasOnlyNatsHubs =
+      listeners.length > 0 && listeners.every(({ file }) => ofNats.includes(file));
     for (const [i, remote] of leaf.loaded.options.leafnodes.remotes.entries()) {
       if (remote.spool === null || remote.spool.confirm === "hub") continue;
       const denial = sourcesOf(remote, hubs).find(({ rules }) => !allowsInbox(rules));
