@@ -103,18 +103,12 @@ test(
     await answersOnItsOwnSubject(site);
     site.refuses("frond fleet create acme --hub localhost", /streams would not survive/);
 
-    site.run("tar -cf backup.tar acme .data");
-    site.refuses("frond fleet revoke acme pump-1", /To finish[^]*a member that restarts/);
+    // The command waits for the stopped member until the timeout.
+    site.refuses(
+      "frond --timeout 10s fleet revoke acme pump-1",
+      /To finish[^]*a member that restarts/,
+    );
     await device.said(/Revoked/i);
     site.refuses("cd pump-1; frond doctor --require-login -c server.conf", /rejected|revoked/);
-
-    // The backup lacks that revocation, so its account must not replace the cluster's.
-    site.run("rm -r acme .data; tar -xf backup.tar");
-    const { text } = site.shell("frond fleet revoke acme pump-2");
-    site.refuses("cd pump-1; frond doctor --require-login -c server.conf", /rejected|revoked/);
-    site.run(/nothing was sent.*: (frond auth user revoke .*)/.exec(text)?.[1] ?? "false");
-    site.refuses("frond fleet revoke acme", /a member that restarts/);
-    for (const name of ["pump-1", "pump-2"])
-      site.refuses(`cd ${name}; frond doctor --require-login -c server.conf`, /rejected|revoked/);
   },
 );

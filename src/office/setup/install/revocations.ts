@@ -34,10 +34,10 @@ export const revokeCommand = (fleet: string, account: string, user: string, date
     ? `nsc revocations add-user --account ${word(account)} --user-public-key '*' --at ${date}`
     : `frond auth user revoke ${word(user)} ${word(account)} --operator ${word(fleet)}`;
 
-/** Compares two texts with account JWTs, and returns a command for each revocation that the second lacks. */
-export function commandsForLost(installed: string, next: string, fleet: string): string[] {
+/** Compares two texts of `accounts.conf`, and returns a refusal if the second lets a revoked login in again. */
+export function lostRevocations(installed: string, next: string, fleet: string): string[] {
   const after = accountsIn(next);
-  return [...accountsIn(installed)].flatMap(([key, { name, revocations }]) => {
+  const commands = [...accountsIn(installed)].flatMap(([key, { name, revocations }]) => {
     const kept = after.get(key)?.revocations;
     // An account that is gone admits nobody.
     if (kept === undefined) return [];
@@ -45,11 +45,6 @@ export function commandsForLost(installed: string, next: string, fleet: string):
       .filter(([user, date]) => !covers(kept, user, Number(date)))
       .map(([user, date]) => revokeCommand(fleet, name, user, Number(date)));
   });
-}
-
-/** Compares two texts of `accounts.conf`, and returns a refusal if the second lets a revoked login in again. */
-export function lostRevocations(installed: string, next: string, fleet: string): string[] {
-  const commands = commandsForLost(installed, next, fleet);
   if (commands.length === 0) return [];
   const text =
     "The archive lacks revocations that this hub has, so revoked logins would work again. The office may have been restored from a backup. Run this there, and install the new archive:";

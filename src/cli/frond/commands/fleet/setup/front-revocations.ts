@@ -11,7 +11,8 @@ import type { Place } from "../../auth/issuer.ts";
 import { isOnlyForLinks } from "./key-store.ts";
 import {
   type Answer,
-  answersTo,
+  type Answers,
+  answersOf,
   type Chosen,
   connectedAt,
   type NotSaved,
@@ -19,8 +20,6 @@ import {
   serverSubject,
   updateSubject,
 } from "./revocation-requests.ts";
-
-type Answers = ReadonlyMap<string, Answer>;
 
 export async function pushToFronts(
   link: Link,
@@ -66,19 +65,6 @@ export async function pushToFronts(
     warn("a member has not answered. If it still has a port for devices, install its archive");
   const ids = names.map((name) => saves.get(name)?.id ?? "");
   return { connected: await connectedAt(link, ids, subject, users) };
-}
-
-/** Resolves with the answers by the servers' names, as soon as they are complete. */
-async function answersOf(
-  link: Link,
-  subject: string,
-  payload: string,
-  isComplete: (answers: Answers) => boolean,
-): Promise<Answers> {
-  const answers = new Map<string, Answer>();
-  for await (const answer of answersTo(link, subject, payload))
-    if (isComplete(answers.set(answer.name, answer))) break;
-  return answers;
 }
 
 const membersIn = (ofVarz: Answers): number =>

@@ -29,6 +29,8 @@ export interface NotSaved {
   readonly lacksSetting?: boolean;
   /** The machines that need their archives, unless all do. */
   readonly machines?: readonly Hub[];
+  /** The commands that complete the key store. Until then, the archives lack revocations too. */
+  readonly commands?: readonly string[];
 }
 
 export interface Saved {
@@ -44,17 +46,15 @@ export interface Answer {
   readonly fault: string | null;
 }
 
+export type Answers = ReadonlyMap<string, Answer>;
+
 export const updateSubject = (account: string): string =>
   `$SYS.REQ.ACCOUNT.${account}.CLAIMS.UPDATE`;
 export const serverSubject = (id: string, request: string): string =>
   `$SYS.REQ.SERVER.${id}.${request}`;
 
 /** Yields each server's answer until the command's timeout. */
-export async function* answersTo(
-  link: Link,
-  subject: string,
-  payload: string,
-): AsyncGenerator<Answer> {
+async function* answersTo(link: Link, subject: string, payload: string): AsyncGenerator<Answer> {
   const maxWait = link.target.globals.timeoutMs;
   for await (const message of await link.nc.requestMany(subject, payload, { maxWait })) {
     const parsed = parseJson(message.string());
@@ -63,6 +63,19 @@ export async function* answersTo(
     const fault = error === undefined ? null : faultOf(String(membersOf(error)["description"]));
     yield { id: String(id), name: String(name), data: membersOf(data), fault };
   }
+}
+
+/** Resolves with the answers by the servers' names, as soon as they are complete. */
+export async function answersOf(
+  link: Link,
+  subject: string,
+  payload: string,
+  isComplete: (answers: Answers) => boolean,
+): Promise<Answers> {
+  const answers = new Map<string, Answer>();
+  for await (const answer of answersTo(link, subject, payload))
+    if (isComplete(answers.set(answer.name, answer))) break;
+  return answers;
 }
 
 const faultOf = (description: string): string =>
