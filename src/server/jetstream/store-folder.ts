@@ -42,14 +42,13 @@ export async function storeFolder(
   usual: DefaultStore,
   logError: (text: string) => void,
 ): Promise<StoreFolder> {
-  const { jetstream } = options;
+  const { key, prevKey, cipher } = options.jetstream;
+  const syncInterval = options.jetstream.syncInterval ?? DEFAULT_SYNC_INTERVAL;
   const place = storePlace(options, usual);
   const total = memoryLimit();
   const memory = share(total);
   const openOn = (disk: Disk, host: StorageHost): Promise<StreamStorage> =>
     new Promise((done, reject) => {
-      const { key, prevKey, cipher } = jetstream;
-      const syncInterval = jetstream.syncInterval ?? DEFAULT_SYNC_INTERVAL;
       const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });
       const indexMemory = total * INDEX_SHARE;
       openStorage({ host, disk, syncInterval, encryption, indexMemory }, (result) =>
