@@ -43,7 +43,7 @@ test("--healthcheck finds the monitoring port, or else the client port", async (
 });
 
 test("the image's health check finds a server whose flags open no monitoring port", async (t) => {
-  const dockerfile = readFileSync(example("../../../Dockerfile"), "utf8");
+  const dockerfile = readFileSync(repoPath("Dockerfile"), "utf8");
   const [, variable = ""] = /^ENV (\w+)=\/dev\/shm\//m.exec(dockerfile) ?? [];
   const [, command = ""] = /^HEALTHCHECK [^[]*(\[.*)/m.exec(dockerfile) ?? [];
   const probe = () => run(JSON.parse(command).slice(1));

@@ -47,7 +47,8 @@ const accounts = (): string => `accounts {
 
 const JETSTREAM = `jetstream {
   max_mem: 64MB, max_file: 64MB
-  streams: [{ name: S, account: A, storage: memory, mirror { name: O, domain: hub } }]
+  streams: [{ name: S, account: A, storage: memory, mirror { name: O, domain: hub } }
+    { name: T, account: A, storage: memory, sources: [{ name: O, domain: hub }] }]
   buckets: [{ name: K, account: A, storage: memory, mirror { name: P, domain: hub } }]
 }`;
 
