@@ -16,7 +16,8 @@
  * the site's own subscribers. The site does not queue those messages.
  *
  * A new uplink brings its hub's interest a round trip before it is ready. The site announces it with
- * `joining`, because a backlog that is sent before the `resend` would reach the hub twice.
+ * `joining`, because a backlog that is sent before the `resend` would reach the hub twice. The
+ * site's own subscribers wait too, so it says `left` if the uplink ends before it is ready.
  *
  * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
  */
@@ -44,6 +45,9 @@ const MAX_WAITS = 64;
 /** The first PONG follows the hub's interest. */
 const isReady = (link: Link | null): link is Link =>
   link?.state === "active" && link.isRegistered && (link.paced?.window.answered ?? 0) > 0;
+
+const isJoining = ({ link, hasSpool }: Uplink): boolean =>
+  !hasSpool && link?.state === "active" && link.isRegistered && !isReady(link);
 
 const reachesHub = ({ link }: Uplink): boolean =>
   isReady(link) && link.leaf?.onward?.isDown !== true;
@@ -145,14 +149,13 @@ export class Downlinks {
     if (downlink === null) return;
     const uplinks = this.#uplinksOf(link);
     const ready = readyIds(uplinks);
-    for (const { link: uplink, hasSpool } of uplinks) {
-      if (uplink?.isRegistered !== true) continue;
-      const { id } = uplink;
-      if (isReady(uplink)) continue;
-      this.#ping(uplink);
-      if (hasSpool || id <= downlink.announced) continue;
-      downlink.announced = id;
-      sendOnward(this.#engine, link, "joining");
+    for (const { link: uplink } of uplinks)
+      if (uplink?.isRegistered === true && !isReady(uplink)) this.#ping(uplink);
+    const wasJoining = downlink.isJoining;
+    downlink.isJoining = uplinks.some(isJoining);
+    if (downlink.isJoining) {
+      if (!wasJoining) sendOnward(this.#engine, link, "joining");
+      this.#wait(link);
     }
     downlink.waits = downlink.waits.filter((isOver) => !isOver());
     const isSettled = downlink.waits.length === 0;
@@ -168,6 +171,7 @@ export class Downlinks {
       downlink.hasOverflowed = downlink.isFeeding = false;
       return sendOnward(this.#engine, link, isFull ? "overflow" : "resend");
     }
+    if (wasJoining && !downlink.isJoining) sendOnward(this.#engine, link, "left");
     if (downlink.question === 0) return downlink.isFeeding ? this.#wait(link) : undefined;
     const isStarting = uplinks.some((one) => one.isStarting && !one.hasSpool && !isReady(one.link));
     if (!isSettled || downlink.isLost || isStarting) {

@@ -50,8 +50,8 @@ export class Downlink {
   waits: (() => boolean)[] = [];
   /** The IDs of the uplinks that were ready when the link was last told to start again. */
   known: readonly string[] = [];
-  /** The ID of the last uplink that was announced to the link before it was ready. */
-  announced = 0;
+  /** An uplink was not ready at the last review. A further one does not renew the link's wait. */
+  isJoining = false;
   /** A reply subject that starts with this marks a message that only the uplinks lack. */
   replayPrefix = "";
   /** A reply subject that starts with this marks a message that the link will send again for the uplinks. */

@@ -29,6 +29,7 @@ export function askOnward(engine: OutputHost, link: Link, onward: Onward): void 
 export function onwardAnswered(onward: Onward, fields: Fields, now: Millis): void {
   const word = fields.string("uplink");
   if (word === "joining") return void (onward.joiningSince = now);
+  if (word === "left") return void (onward.joiningSince = -Infinity);
   if (word === "paused") return void (onward.isDown = true);
   if (word === "stalled") return void (onward.isStalled = true);
   if (word === "resend" || word === "overflow") {

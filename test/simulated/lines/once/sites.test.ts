@@ -101,6 +101,28 @@ test("the site's subscribers wait only briefly for a hub that freezes as it conn
   equal((await chain.stored()).count, 10);
 });
 
+test("the site's subscribers do not wait for an uplink that keeps failing before it is ready", async (t) => {
+  const chain = await Chain.start(t, { site: "queue" });
+  const local = chain.at("site").subscribe("u.>");
+  const seen = chain.at("hub").subscribe("t.>");
+  chain.cut();
+  await run(2 * SECOND);
+  chain.publish(10);
+  await run(3 * SECOND);
+  chain.wan.isOn = true;
+  const uplink = () => chain.servers.get("site")?.remotes.all[0]?.link;
+  for (let round = 1; round <= 5; round++) {
+    ok(await runUntil(() => uplink()?.isRegistered === true, MINUTE));
+    await run(50);
+    chain.wan.reset();
+    chain.publish(1, ["u.a"]);
+    await run(SECOND);
+    equal(local.count, round);
+  }
+  await chain.drain();
+  deepEqual([(await chain.stored()).count, seen.count, seen.repeats], [10, 10, 0]);
+});
+
 test("a full stream behind a site loses nothing", async (t) => {
   const chain = await Chain.start(t, { site: "queue", stream: { max_msgs: 10, discard: "new" } });
   chain.publish(100);
