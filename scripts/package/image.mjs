@@ -20,8 +20,17 @@ import { folder, HOST, withDocker } from "./docker.mjs";
 import { referenceServer } from "../checks/reference.mjs";
 
 const checkout = fileURLToPath(new URL("../..", import.meta.url));
-const [, base = "", major] =
-  /^FROM (node:(\d+)\S*)/m.exec(readFileSync(`${checkout}Dockerfile`, "utf8")) ?? [];
+const { commit } = Object.values(
+  JSON.parse(readFileSync(`${checkout}test/upgrade/release/releases.json`, "utf8")),
+).at(-1);
+/** The previous release may run on another Node. */
+const bases = [
+  readFileSync(`${checkout}Dockerfile`, "utf8"),
+  execFileSync("git", ["show", `${commit}:Dockerfile`], { cwd: checkout, encoding: "utf8" }),
+].map((dockerfile) => {
+  const [, base = "", major = ""] = /^FROM (node:(\d+)\S*)/m.exec(dockerfile) ?? [];
+  return { base, major };
+});
 const MIRROR = "http://deb.debian.org/debian";
 const [registry = "", cafile = ""] = ["registry", "cafile"].map((name) =>
   execFileSync("npm", ["config", "get", name], { encoding: "utf8" }).trim(),
@@ -45,7 +54,7 @@ const MAKE_BASE = `
   fi
   rm -rf base.part && cp -a debian base.part && cd base.part
   rm -f var/cache/apt/archives/*.deb
-  node=$(npm pack --silent node-linux-${process.arch}@${major})
+  node=$(npm pack --silent node-linux-${process.arch}@$3)
   npm=$(npm pack --silent npm@11)
   mkdir -p usr/local/lib/node_modules/npm
   tar -xzf "$node" -C usr/local --strip-components=1 package/bin/node
@@ -55,7 +64,7 @@ const MAKE_BASE = `
   chroot . useradd --uid 1000 --user-group --create-home node
   printf 'registry=%s\\naudit=false\\n' "$1" >root/.npmrc
   if [ -n "$2" ]; then cp "$2" root/ca.pem && echo cafile=/root/ca.pem >>root/.npmrc; fi
-  cd .. && mv base.part "base-${major}"`;
+  cd .. && mv base.part "base-$3"`;
 
 /** @param {string} image */
 const has = (image) => spawnSync("docker", [HOST, "image", "inspect", image]).status === 0;
@@ -77,16 +86,14 @@ function forward(from, to) {
 async function buildInside(sockets) {
   for (const { local, port } of servers)
     await forward({ host: local, port }, { path: `${sockets}/${local}` });
-  if (!has(base))
-    await shell(`tar -cC base-${major} . | docker ${HOST} import - ${base}`, [], folder);
+  for (const { base, major } of bases)
+    if (!has(base))
+      await shell(`tar -cC base-${major} . | docker ${HOST} import - ${base}`, [], folder);
   const hosts = servers.map(({ host, local }) => `--add-host=${host}:${local}`);
   const build = `docker ${HOST} build --force-rm --network=host ${hosts.join(" ")}`;
   // A failed build must not leave an older image for the tests.
   spawnSync("docker", [HOST, "rmi", "--no-prune", "frond"]);
   await shell(`${build} --tag=frond .`, []);
-  const { commit } = Object.values(
-    JSON.parse(readFileSync(`${checkout}test/upgrade/release/releases.json`, "utf8")),
-  ).at(-1);
   if (!has(`frond:${commit}`))
     await shell(`git archive "$1" | ${build} --tag=frond:$1 -`, [commit]);
   await shell(`docker ${HOST} tag frond:$1 frond:previous`, [commit]);
@@ -94,10 +101,15 @@ async function buildInside(sockets) {
 
 async function buildOutside() {
   referenceServer({ install: true });
-  if (!existsSync(`${folder}/base-${major}`)) {
+  for (const { major } of bases) {
+    if (existsSync(`${folder}/base-${major}`)) continue;
     const certificates = [cafile, process.env["NODE_EXTRA_CA_CERTS"] ?? ""].find(existsSync) ?? "";
     // debootstrap leaves mounts behind when it is killed.
-    await shell('unshare --mount sh -ec "$@"', [MAKE_BASE, "-", registry, certificates], folder);
+    await shell(
+      'unshare --mount sh -ec "$@"',
+      [MAKE_BASE, "-", registry, certificates, major],
+      folder,
+    );
   }
   const sockets = mkdtempSync(`${tmpdir()}/frond-image-`);
   process.on("exit", () => rmSync(sockets, { recursive: true }));
