@@ -17,6 +17,12 @@ for (const [name, headers, rules, getsCookie] of [
     {},
     true,
   ],
+  [
+    "a page behind a proxy that adds a final dot",
+    { origin: "https://app.test", "x-forwarded-host": "app.test." },
+    {},
+    true,
+  ],
   ["a listed page", { origin: "https://app.test" }, LISTED, true],
   ["a foreign page", { origin: "https://other.test" }, {}, false],
   ["a sandboxed page", { origin: "null" }, {}, false],
@@ -52,13 +58,17 @@ for (const [origin, host, rules, logsIn] of [
   ["https://app.example.test", "nats.example.test:8443", {}, true],
   ["https://example.test", "nats.example.test", {}, true],
   ["https://app.example.test", "example.test", {}, true],
+  ["https://app.example.test", "nats.example.test.:8443", {}, true],
+  ["https://app.example.test.", "nats.example.test", {}, true],
   ["https://app.test", "nats.example.test", LISTED, true],
   ["https://other.test", "nats.example.test", {}, false],
   ["https://other.test", "example.test", {}, false],
   ["https://other.test.", "example.test.", {}, false],
   ["https://not-example.test", "nats.example.test", {}, false],
   ["http://10.0.0.1", "127.0.0.1", {}, false],
+  ["https://other.test", "example.test.", {}, false],
   ["null", "nats.example.test", {}, false],
+  ["null", ".", {}, false],
 ] as const)
   test(`token_cookie ${logsIn ? "admits" : "refuses"} the page ${origin} at ${host}`, async (t) => {
     const { server } = await start(t, {
