@@ -65,3 +65,12 @@ test("a list that Node was given still applies, without its insecure suites", as
   await rejects(visit(t, port, `ECDHE-RSA-AES128-SHA:${INSECURE}`), /handshake failure/);
   await rejects(visit(t, await portWith("TLS_AES_256_GCM_SHA384"), listed), /alert/);
 });
+
+test("a list of Node without a secure suite gets an error with a remedy that works", async (t) => {
+  const usual = nodeTls.DEFAULT_CIPHERS;
+  t.after(() => (nodeTls.DEFAULT_CIPHERS = usual));
+  nodeTls.DEFAULT_CIPHERS = INSECURE;
+  await rejects(start(t, optionsWith({})), /--tls-cipher-list .* allow_insecure_cipher_suites/);
+  const { server } = await start(t, optionsWith({ allowInsecureCipherSuites: true }));
+  await visit(t, server.inner.clientPort, INSECURE);
+});
