@@ -69,8 +69,13 @@ test("a list that Node was given still applies, without its insecure suites", as
 test("a list of Node without a secure suite gets an error with a remedy that works", async (t) => {
   const usual = nodeTls.DEFAULT_CIPHERS;
   t.after(() => (nodeTls.DEFAULT_CIPHERS = usual));
-  nodeTls.DEFAULT_CIPHERS = INSECURE;
-  await rejects(start(t, optionsWith({})), /--tls-cipher-list .* allow_insecure_cipher_suites/);
+  for (const list of [`TLS_AES_128_GCM_SHA256:${INSECURE}`, INSECURE]) {
+    nodeTls.DEFAULT_CIPHERS = list;
+    await rejects(
+      start(t, optionsWith({})),
+      /cipher-list .* TLS 1\.2.* allow_insecure_cipher_suites/,
+    );
+  }
   const { server } = await start(t, optionsWith({ allowInsecureCipherSuites: true }));
   await visit(t, server.inner.clientPort, INSECURE);
 });
