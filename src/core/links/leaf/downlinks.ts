@@ -18,6 +18,7 @@
  * A new uplink brings its hub's interest a round trip before it is ready. The site announces it with
  * `joining`, because a backlog that is sent before the `resend` would reach the hub twice. The
  * site's own subscribers wait too, so it says `left` if the uplink ends before it is ready.
+ * A leaf node that connects while an uplink is not ready waits likewise, until its first question is reviewed.
  *
  * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
  */
@@ -46,8 +47,8 @@ const MAX_WAITS = 64;
 const isReady = (link: Link | null): link is Link =>
   link?.state === "active" && link.isRegistered && (link.paced?.window.answered ?? 0) > 0;
 
-const isJoining = ({ link, hasSpool }: Uplink): boolean =>
-  !hasSpool && link?.state === "active" && link.isRegistered && !isReady(link);
+const isJoining = ({ link }: Uplink): boolean =>
+  link?.state === "active" && link.isRegistered && !isReady(link);
 
 const reachesHub = ({ link }: Uplink): boolean =>
   isReady(link) && link.leaf?.onward?.isDown !== true;
@@ -90,6 +91,11 @@ export class Downlinks {
     const uplinks = this.#uplinksOf(link);
     if (uplinks.length === 0) return "";
     return uplinks.some(({ hasSpool }) => hasSpool) ? "spool" : "queue";
+  }
+
+  /** Whether an uplink is joining, or may begin to before this new link's first question arrives. */
+  mayJoin(link: Link): boolean {
+    return this.#uplinksOf(link).some((one) => !isReady(one.link));
   }
 
   /** Takes a line from a leaf node below. */

@@ -18,7 +18,7 @@ export class Onward {
   /** The site's uplinks were up when it last spoke, but their hubs did not answer. */
   isStalled = false;
   /** When the site announced a new uplink, for which it has not asked for the messages yet. */
-  joiningSince: Millis = -Infinity;
+  joiningSince: Millis;
   /** How often the site has asked for all unconfirmed messages again. */
   resends = 0;
   /** The last time was because a queue on the way had overflowed. */
@@ -28,8 +28,9 @@ export class Onward {
   /** The positions that the open question is about. */
   open: readonly [number, number] | null = null;
 
-  constructor(kind: UplinkKind) {
+  constructor(kind: UplinkKind, joiningSince: Millis) {
     this.kind = kind;
+    this.joiningSince = joiningSince;
   }
 }
 
@@ -50,8 +51,8 @@ export class Downlink {
   waits: (() => boolean)[] = [];
   /** The IDs of the uplinks that were ready when the link was last told to start again. */
   known: readonly string[] = [];
-  /** An uplink was not ready at the last review. A further one does not renew the link's wait. */
-  isJoining = false;
+  /** The link may be waiting for an uplink, as a new link may. A further uplink does not renew that wait. */
+  isJoining = true;
   /** A reply subject that starts with this marks a message that only the uplinks lack. */
   replayPrefix = "";
   /** A reply subject that starts with this marks a message that the link will send again for the uplinks. */

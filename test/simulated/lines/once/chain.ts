@@ -33,6 +33,8 @@ export interface ChainOptions {
   /** Further lines of the site's file, and of its remote. */
   readonly siteFile?: string;
   readonly siteRemote?: string;
+  /** What the site's spool keeps, if not the device's subjects. */
+  readonly siteSubjects?: readonly string[];
   /** The line to the hub, in kbit/s. */
   readonly up?: number;
 }
@@ -192,7 +194,8 @@ export class Chain {
     if (name === "hub")
       return `server_name: hub, jetstream { store_dir: ${dir}\n${jetstream}\n}\n${hub}\nleafnodes { ${port} }`;
     const peer = name === "device" && this.hasSite ? "site" : `${login ? `${login}@` : ""}hub`;
-    const block = `spool { subjects: ["t.>", "u.>"], dir: ${dir}\n${spool}\n}`;
+    const subjects = (name === "site" ? this.#options.siteSubjects : null) ?? ["t.>", "u.>"];
+    const block = `spool { subjects: ${JSON.stringify(subjects)}, dir: ${dir}\n${spool}\n}`;
     const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : siteRemote} }`;
     const more = name === "site" ? (this.#options.siteFile ?? "") : "";
     return `${more}\nserver_name: ${name}, leafnodes { ${name === "site" ? port : ""}\nremotes: [${remote}] }`;

@@ -81,6 +81,46 @@ for (const spool of ["", "confirm: stream"])
       deepEqual([seen.count, seen.repeats], [3005, 0]);
     });
 
+for (const site of ["queue", "spool"] as const)
+  for (const delay of [null, 0, 200, 400, 5 * SECOND])
+    test(`a backlog crosses once if its machine connects ${delay === null ? "before" : `${delay} ms after`} the uplink (${site} for other subjects)`, async (t) => {
+      const chain = await Chain.start(t, { site, siteSubjects: ["x.>"], stream: null, up: 256 });
+      const seen = chain.at("hub").subscribe("t.>");
+      for (let i = 0; i < 300; i++) chain.at("hub").subscribe(`other.${Math.random()}`);
+      await run(10 * SECOND);
+      chain.cut();
+      if (delay !== null) chain.cut(chain.lan);
+      await run(2 * SECOND);
+      chain.publish(1000);
+      await run(30 * SECOND);
+      chain.wan.isOn = true;
+      const remoteOf = (name: "site" | "device") => chain.servers.get(name)?.remotes.all[0];
+      ok(await runUntil(() => remoteOf("site")?.link?.isRegistered === true, MINUTE));
+      if (delay !== null) {
+        await run(delay);
+        chain.lan.isOn = true;
+        remoteOf("device")?.redial();
+      }
+      await chain.drain();
+      deepEqual([seen.count, seen.repeats], [1000, 0]);
+    });
+
+for (const isDown of [false, true])
+  test(`a machine's backlog reaches the site's subscribers without a wait for a join (uplink down: ${isDown})`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue" });
+    const local = chain.at("site").subscribe("u.>");
+    if (isDown) chain.cut();
+    chain.cut(chain.lan);
+    await run(SECOND);
+    chain.publish(10, ["u.a"]);
+    await run(SECOND);
+    chain.lan.isOn = true;
+    const link = () => chain.servers.get("device")?.remotes.all[0]?.link;
+    ok(await runUntil(() => link()?.isRegistered === true, MINUTE));
+    await run(200);
+    equal(local.count, 10);
+  });
+
 test("the site's subscribers wait only briefly for a hub that freezes as it connects", async (t) => {
   const chain = await Chain.start(t, { site: "queue" });
   const local = chain.at("site").subscribe("u.>");
