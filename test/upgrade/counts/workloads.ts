@@ -199,11 +199,12 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
 
   async "a generated hub with 20 devices"(site) {
     const publish = await site.startFleet(upTo(20).map((n) => `pump-${n}`));
-    for (const n of upTo(18)) {
-      if (n === 4) await site.beginCounting();
+    // Each round takes a second. The hub syncs the new consumers 5 s after the set-up, which must not count.
+    for (const n of upTo(23)) {
+      if (n === 9) await site.beginCounting();
       await publish();
     }
-    await until("the readings", async () => (await readingsAt(site)) === 18 * 20);
+    await until("the readings", async () => (await readingsAt(site)) === 23 * 20);
   },
 
   async "20 deletions from an indexed stream"(site) {
