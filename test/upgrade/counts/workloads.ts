@@ -199,7 +199,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
 
   async "a generated hub with 20 devices"(site) {
     const publish = await site.startFleet(upTo(20).map((n) => `pump-${n}`));
-    // Each round takes a second. The hub syncs the new consumers 5 s after the set-up, which must not count.
+    // Each round takes a second. The count starts after 8 s, because the hub syncs new consumers about 5 s late.
     for (const n of upTo(23)) {
       if (n === 9) await site.beginCounting();
       await publish();

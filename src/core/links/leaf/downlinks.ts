@@ -18,7 +18,8 @@
  * A new uplink brings its hub's interest a round trip before it is ready. The site announces it with
  * `joining`, because a backlog that is sent before the `resend` would reach the hub twice. The
  * site's own subscribers wait too, so it says `left` if the uplink ends before it is ready.
- * A leaf node that connects while an uplink is not ready waits likewise, until its first question is reviewed.
+ * A leaf node that connects while an uplink is not ready waits too. If no uplink is joining
+ * when its first question arrives, the site says `left`.
  *
  * If the uplink leads to a further site, it is that site's answer that counts, and not its PONG.
  */

@@ -51,7 +51,10 @@ export class Downlink {
   waits: (() => boolean)[] = [];
   /** The IDs of the uplinks that were ready when the link was last told to start again. */
   known: readonly string[] = [];
-  /** The link may be waiting for an uplink, as a new link may. A further uplink does not renew that wait. */
+  /**
+   * The link waits for a joining uplink, and a further one does not renew that wait. It starts as true,
+   * because the site's INFO may have told a new link to wait.
+   */
   isJoining = true;
   /** A reply subject that starts with this marks a message that only the uplinks lack. */
   replayPrefix = "";
