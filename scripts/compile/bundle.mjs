@@ -1,5 +1,5 @@
 /**
- * Makes what the package ships out of `dist/src`:
+ * Makes what the package ships out of `src`, without the TypeScript compiler:
  *
  * - `dist/esm`, the library for `import`: an unminified file for each source file, so that stack traces lead to readable code;
  * - `dist/esm/browser`, `frond/browser`: the leaf node, and a file for each part that it loads on demand;
@@ -11,12 +11,10 @@
  *   its last start (`src/cli/warm-code.ts`).
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isAscii } from "node:buffer";
-import { transformSync } from "esbuild";
 import { rolldown } from "rolldown";
-import { parseAst } from "rolldown/parseAst";
-import { Visitor } from "rolldown/utils";
+import { transformSync } from "rolldown/utils";
 import { buildDashboard } from "./dashboard.mjs";
 import { licences } from "./licences.mjs";
 import { COMMANDS, ENABLE_CODE_CACHE, launcher } from "./launchers.mjs";
@@ -61,57 +59,40 @@ export const inputs = [
 const onlyVersion = {
   name: "only-version",
   resolveId: (/** @type {string} */ id) =>
-    id === "frond/package.json" ? `${root}dist/src/manifest.js` : null,
+    id === "frond/package.json" ? `${root}src/manifest.js` : null,
   load: (/** @type {string} */ id) =>
-    /dist.src.manifest\.js$/.test(id) ? `export default { version: "${manifest.version}" };` : null,
+    /src.manifest\.js$/.test(id) ? `export default { version: "${manifest.version}" };` : null,
 };
 
 /** A page reads no configuration text, so its table of limits needs nothing for the manual, the parser or a reload. */
 const withoutLimitDocs = {
   name: "without-limit-docs",
   transform: {
-    filter: { id: /core.contract.limits\.js$/ },
+    filter: { id: /core.contract.limits\.ts$/ },
+    // The printer puts each member on one line.
     handler: (/** @type {string} */ code) =>
-      code.replace(/^ +(description|effect|zero|aliases|standard|needsRestart): .*,$/gm, ""),
+      transformSync("limits.ts", code).code.replace(
+        /^\t+(description|effect|zero|aliases|standard|needsRestart): .*[^[{]$/gm,
+        "",
+      ),
   },
 };
 
-/** Escapes the characters of regular expressions, which esbuild leaves as they are. @param {string} code */
-function withAsciiPatterns(code) {
-  let [done, end] = ["", 0];
-  const escaped = (/** @type {string} */ text) =>
-    `\\u${text
-      .charCodeAt(text.length - 1)
-      .toString(16)
-      .padStart(4, "0")}`;
-  new Visitor({
-    Literal(node) {
-      if (!("regex" in node)) return;
-      // The first alternative skips other escapes, such as that of a backslash.
-      const pattern = code
-        .slice(node.start, node.end)
-        .replaceAll(/(\\[ -~])|\\?[\u0080-\uffff]/g, (text, other) => other ?? escaped(text));
-      done += code.slice(end, node.start) + pattern;
-      end = node.end;
+/** `src` has only stand-ins for the modules that the build generates. */
+const generated = {
+  name: "generated",
+  load: {
+    filter: { id: /src.(server.dashboard.assets|service.http.page-script)\.js$/ },
+    handler(/** @type {string} */ id) {
+      const path = join(root, "dist", relative(root, id));
+      inputs.push(path);
+      return readFileSync(path, "utf8");
     },
-  }).visit(parseAst(code));
-  return done + code.slice(end);
-}
-
-/** V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size. */
-const asciiOnly = {
-  name: "ascii-only",
-  generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
-    for (const file of Object.values(files)) {
-      if (file.type !== "chunk" || isAscii(Buffer.from(file.code))) continue;
-      const { code } = transformSync(file.code, { charset: "ascii", minifyWhitespace: true });
-      file.code = withAsciiPatterns(code);
-    }
   },
 };
 
 /**
- * @param {Record<string, string>} entries Name -> path below `dist/src`.
+ * @param {Record<string, string>} entries Name -> path below `src`.
  * @param {string[]} external Packages that are left out.
  * @param {import("rolldown").OutputOptions} output
  * @param {import("rolldown").InputOptions} [input]
@@ -119,14 +100,17 @@ const asciiOnly = {
 async function bundle(entries, external, output, input = {}) {
   const bundled = await rolldown({
     input: Object.fromEntries(
-      Object.entries(entries).map(([name, path]) => [name, `${root}/dist/src/${path}.js`]),
+      Object.entries(entries).map(([name, path]) => [name, `${root}/src/${path}.ts`]),
     ),
     platform: "node",
     logLevel: "warn",
+    tsconfig: false,
+    // As Node does when it runs the sources.
+    transform: { typescript: { onlyRemoveTypeImports: true } },
     // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
     treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
-    plugins: [onlyVersion, output.format === "cjs" && [whenUsed(), asciiOnly]],
+    plugins: [onlyVersion, generated, output.format === "cjs" && whenUsed()],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
     ...input,
   });
@@ -145,7 +129,7 @@ await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
   ...ESM,
   dir: `${root}/dist/esm`,
   preserveModules: true,
-  preserveModulesRoot: `${root}/dist/src`,
+  preserveModulesRoot: `${root}/src`,
   // npm packs no folder named node_modules.
   entryFileNames: ({ name }) => `${name.replace(/^.*node_modules/, "packages")}.js`,
 });
@@ -184,12 +168,17 @@ const warm = { "warm-code": "cli/warm-code" };
 const CJS = {
   dir: `${root}/dist/cjs`,
   format: "cjs",
+  // V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size.
+  charset: "ascii",
   // What `loadWarm` loads cannot import.
   dynamicImportInCjs: false,
   entryFileNames: "[name].js",
   chunkFileNames: "[name]-[hash].js",
   minify: { mangle: { keepNames: true }, compress: true, codegen: { removeWhitespace: true } },
 };
+/** @param {RegExp} pattern Matches a path below `src`. */
+const ownFiles = (pattern) => (/** @type {string} */ id) =>
+  pattern.test(relative(`${root}src`, id));
 const chunks = await bundle({ ...LIBRARY, ...workers, ...commands, ...warm }, installed, {
   ...CJS,
   // What most entries need, and what starts a server, in a file each: every further one costs a start time.
@@ -197,11 +186,11 @@ const chunks = await bundle({ ...LIBRARY, ...workers, ...commands, ...warm }, in
     groups: [
       {
         name: "base",
-        test: /dist.src.(auth|config|core|leaf|monitoring|server|transports)./,
+        test: ownFiles(/^(auth|config|core|leaf|monitoring|server|transports)./),
         minShareCount: 4,
       },
-      { name: "server-cli", test: /dist.src.cli.server./ },
-      { name: "warm", test: /dist.src.cli.warm-code/, priority: 1 },
+      { name: "server-cli", test: ownFiles(/^cli.server./) },
+      { name: "warm", test: ownFiles(/^cli.warm-code/), priority: 1 },
     ],
   },
 });
@@ -209,11 +198,11 @@ const chunks = await bundle({ ...LIBRARY, ...workers, ...commands, ...warm }, in
 const otherVerbs = {
   name: "other-verbs",
   resolveId: (/** @type {string} */ id) =>
-    id === "./frond/verbs.js" ? { id: "./frond-verbs.js", external: true } : null,
+    id === "./frond/verbs.ts" ? { id: "./frond-verbs.js", external: true } : null,
 };
 const clientChunks = await bundle({ "frond-command": "cli/frond" }, [], CJS, {
   treeshake: { moduleSideEffects: (id) => id.includes("node_modules") },
-  plugins: [onlyVersion, otherVerbs, whenUsed(UNUSED_BY_CLIENT_VERBS), asciiOnly],
+  plugins: [onlyVersion, otherVerbs, whenUsed(UNUSED_BY_CLIENT_VERBS)],
 });
 writeFileSync(
   `${root}/dist/cjs/LICENSES.txt`,

@@ -77,7 +77,8 @@ async function writeAssets(folder) {
     );
   }
   await build({
-    input: join(root, "dist/src/cli/executable.js"),
+    input: join(root, "src/cli/executable.ts"),
+    tsconfig: false,
     platform: "node",
     output: { file: join(folder, "loader.js"), format: "cjs" },
   });
