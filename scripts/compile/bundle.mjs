@@ -78,6 +78,19 @@ const withoutLimitDocs = {
   },
 };
 
+/** `string-width` takes longer to load than the rest of a command, and plain ASCII does not need it. */
+const lazyStringWidth = {
+  name: "lazy-string-width",
+  transform: {
+    filter: { id: /cli.frond.text.output\.[jt]s$/ },
+    handler: (/** @type {string} */ code) =>
+      code.replace(
+        'import stringWidth from "string-width";',
+        'const stringWidth = (text) => /^[ -~]*$/.test(text) ? text.length : require("string-width").default(text);',
+      ),
+  },
+};
+
 /** `src` has only stand-ins for the modules that the build generates. */
 const generated = {
   name: "generated",
@@ -110,7 +123,7 @@ async function bundle(entries, external, output, input = {}) {
     // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
     treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
-    plugins: [onlyVersion, generated, output.format === "cjs" && whenUsed()],
+    plugins: [onlyVersion, generated, lazyStringWidth, output.format === "cjs" && whenUsed()],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
     ...input,
   });
@@ -202,7 +215,7 @@ const otherVerbs = {
 };
 const clientChunks = await bundle({ "frond-command": "cli/frond" }, [], CJS, {
   treeshake: { moduleSideEffects: (id) => id.includes("node_modules") },
-  plugins: [onlyVersion, otherVerbs, whenUsed(UNUSED_BY_CLIENT_VERBS)],
+  plugins: [onlyVersion, otherVerbs, lazyStringWidth, whenUsed(UNUSED_BY_CLIENT_VERBS)],
 });
 writeFileSync(
   `${root}/dist/cjs/LICENSES.txt`,

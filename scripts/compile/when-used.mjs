@@ -21,6 +21,8 @@ const SELDOM_USED = [
 const REQUIRE = /^let (\w+) = require\("(.+?)"\);$/gm;
 /** A bundled package's `require`. The package may only read members of a module that is delayed. */
 const PACKAGE_REQUIRE = /(?<=^const \w+ = (?:__importDefault\()?)require\(["'](.+?)["']\)/gm;
+/** A bundled package's default import, under the same condition. */
+const PACKAGE_IMPORT = /^import (\w+) from ["'](.+?)["'];/gm;
 
 /**
  * The plugin matches the bundler's output as text. It fails the build if it delays one of the
@@ -29,16 +31,20 @@ const PACKAGE_REQUIRE = /(?<=^const \w+ = (?:__importDefault\()?)require\(["'](.
  */
 export function whenUsed(modules = SELDOM_USED) {
   const unmatched = new Set(modules);
+  const delayed = (/** @type {string} */ id) => {
+    unmatched.delete(id);
+    return `new Proxy({}, { get: (_, name) => name === "__esModule" ? false : require("${id}")[name] })`;
+  };
   return {
     name: "when-used",
     transform: {
       filter: { id: /node_modules/ },
       handler: (/** @type {string} */ code) =>
-        code.replace(PACKAGE_REQUIRE, (call, /** @type {string} */ id) => {
-          if (!modules.includes(id)) return call;
-          unmatched.delete(id);
-          return `new Proxy({}, { get: (_, name) => name === "__esModule" ? false : ${call}[name] })`;
-        }),
+        code
+          .replace(PACKAGE_REQUIRE, (call, id) => (modules.includes(id) ? delayed(id) : call))
+          .replace(PACKAGE_IMPORT, (line, name, id) =>
+            modules.includes(id) ? `const ${name} = ${delayed(id)};` : line,
+          ),
     },
     renderChunk(/** @type {string} */ code) {
       let lazy = code;

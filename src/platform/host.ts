@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
-import nodePath, { type PlatformPath } from "node:path";
+import nodePath from "node:path";
 import { messageOf } from "../core/index.ts";
 import {
   type Decoded,
@@ -25,7 +25,7 @@ import { isError } from "../core/bytes/error-text.ts";
 const CRYPTO = new NodeCrypto();
 
 /** Joins `include` paths with the platform's separators, as Go's `filepath` does. */
-export function includePaths(platform: PlatformPath): Pick<ConfigHost, "join" | "dirname"> {
+export function includePaths(platform: typeof nodePath): Pick<ConfigHost, "join" | "dirname"> {
   return { join: (a, b) => platform.join(a, b), dirname: (file) => platform.dirname(file) };
 }
 

@@ -56,7 +56,7 @@ let service: AccountService | null = null;
 const handed = new Map<number, (taken: boolean) => void>();
 let lastToken = 0;
 
-const post = (message: WorkerMessage, transfer: readonly MessagePort[] = []): void =>
+const post = (message: WorkerMessage, transfer: MessagePort[] = []): void =>
   parentPort?.postMessage(message, transfer);
 
 const dial = (hub: Parameters<typeof connectToHub>[1], name?: string): Promise<NatsConnection> =>

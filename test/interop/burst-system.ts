@@ -170,7 +170,7 @@ export async function openReader(
   if (way === "tcp") {
     const socket = connectTcp(await node.server.clientPort(), HOST);
     t.after(() => socket.destroy());
-    socket.on("data", (chunk) =>
+    socket.on("data", (chunk: Buffer) =>
       paced(
         chunk,
         () => socket.pause(),

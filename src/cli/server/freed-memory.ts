@@ -11,14 +11,6 @@ const MAX_RESIDENT_BYTES = 256e6;
 
 type Trim = (keptBytes: bigint) => number;
 
-/** The part of the experimental `node:ffi` that is used here. */
-interface Ffi {
-  dlopen(
-    library: string,
-    functions: { malloc_trim: { arguments: ["u64"]; return: "i32" } },
-  ): { functions: { malloc_trim: Trim } };
-}
-
 /**
  * Calls glibc's `malloc_trim` at intervals. Only the executable does, because its version of
  * `node:ffi` is known. A hub does not, because each pause would delay all of its devices.
@@ -43,7 +35,7 @@ function isExecutable(): boolean {
 /** Null without glibc, `node:ffi` or the permission to use it. The server then only needs more memory. */
 function loadTrim(): Trim | null {
   try {
-    const ffi = process.getBuiltinModule("node:ffi") as Ffi;
+    const ffi = process.getBuiltinModule("node:ffi");
     return ffi.dlopen("libc.so.6", { malloc_trim: { arguments: ["u64"], return: "i32" } }).functions
       .malloc_trim;
   } catch {

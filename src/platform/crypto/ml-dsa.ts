@@ -33,7 +33,7 @@ const ML_DSA: MlDsa = {
     sign(null, data, inContext(privateKey(algorithm, seed), context)),
   publicKey(algorithm, seed) {
     const jwk = createPublicKey(privateKey(algorithm, seed)).export({ format: "jwk" });
-    return Buffer.from(String(jwk["pub"]), "base64url");
+    return Buffer.from(String(Reflect.get(jwk, "pub")), "base64url");
   },
   digest: (bytes, data) =>
     createHash(`sha${8 * bytes}`)

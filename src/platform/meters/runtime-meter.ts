@@ -2,7 +2,7 @@
  * Measures the event loop's delay for `/metrics`. Sampling wakes the process, so it begins with the
  * first scrape and ends when the scrapes stop.
  */
-import type { IntervalHistogram } from "node:perf_hooks";
+import type { ELDHistogram } from "node:perf_hooks";
 import type { RuntimeFacts } from "../../monitoring/index.ts";
 import { performanceNow } from "../../transports/timers.ts";
 import { Timer } from "../../runtime/timer.ts";
@@ -15,7 +15,7 @@ const IDLE_TIMEOUT = 10 * 60_000;
 type Delay = RuntimeFacts["eventLoopDelay"];
 
 export class RuntimeMeter {
-  #histogram: IntervalHistogram | null = null;
+  #histogram: ELDHistogram | null = null;
   #idle: Timer | null = null;
   #windowStart = 0;
   #previous: Delay = null;
@@ -41,7 +41,7 @@ export class RuntimeMeter {
     this.#previous = null;
   }
 
-  #start(): IntervalHistogram {
+  #start(): ELDHistogram {
     const { monitorEventLoopDelay } = process.getBuiltinModule("node:perf_hooks");
     this.#heapLimit = process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
     this.#histogram = monitorEventLoopDelay({ resolution: SAMPLE_INTERVAL });
@@ -53,7 +53,7 @@ export class RuntimeMeter {
 }
 
 /** The histogram holds the nanoseconds between samples, which include the interval itself. */
-function summary(histogram: IntervalHistogram): Delay {
+function summary(histogram: ELDHistogram): Delay {
   if (histogram.count === 0) return null;
   const delay = (nanoseconds: number): number =>
     Math.max(0, Math.round(nanoseconds / 1000 - SAMPLE_INTERVAL * 1000) / 1000);

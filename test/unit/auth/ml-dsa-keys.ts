@@ -24,7 +24,7 @@ export class MlDsaKey {
     this.algorithm = `ML-DSA-${set}`;
     this.#key = generateKeyPairSync(`ml-dsa-${set}` as "ed25519").privateKey;
     const jwk = this.#key.export({ format: "jwk" });
-    const bytes = (name: string) => Buffer.from(String(jwk[name]), "base64url");
+    const bytes = (name: string) => Buffer.from(String(Reflect.get(jwk, name)), "base64url");
     const [digit, hash] = SETS[set];
     const digits = [ROLES[role], P, Q, digit];
     const whole = Buffer.concat([header(digits, "0000"), bytes("pub")]);

@@ -155,7 +155,9 @@ export class Site {
   mqtt(id: string): Promise<Mqtt> {
     const client = new Mqtt();
     const socket = connectTcp({ host: "127.0.0.1", port: this.ports.mqtt, noDelay: true });
-    socket.on("data", (chunk) => client.take(chunk)).on("error", () => (client.isClosed = true));
+    socket
+      .on("data", (chunk: Buffer) => client.take(chunk))
+      .on("error", () => (client.isClosed = true));
     client.send = (text) => void socket.write(text, "latin1");
     this.#closers.push(() => socket.destroy());
     return client.logIn({ id, resume: true });

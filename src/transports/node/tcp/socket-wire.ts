@@ -8,7 +8,7 @@
  *
  * Each connection has one closure, the write callback. Event listeners are shared functions.
  */
-import type { Server, Socket } from "node:net";
+import type { BoundSocket, Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
 import {
   plainAddress,
@@ -498,7 +498,8 @@ class SharedSocket extends NetSocket {
 /** Creates a paused socket for a handle. It reads into the shared buffer. */
 function sharedSocket(handle: TcpHandle): OwnedSocket {
   const options = {
-    handle,
+    // Node's types know only a bound socket here.
+    handle: handle as unknown as BoundSocket,
     readable: true,
     writable: true,
     pauseOnCreate: true,
