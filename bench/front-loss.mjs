@@ -12,7 +12,6 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { newestNode } from "../scripts/newest-node.mjs";
 import { addDevices, createCluster, startCluster } from "./lib/generated-cluster.mjs";
 import { generate } from "./lib/generator.mjs";
 import { cell, machine } from "./lib/report.mjs";
@@ -63,7 +62,7 @@ if (!words.every((word) => Object.hasOwn(kinds, word)))
 
 const imitation = buildImitation();
 if (imitation instanceof Error) throw imitation;
-const side = frondSide(newestNode({ install: true }) ?? process.execPath, []);
+const side = frondSide(process.execPath, []);
 const cluster = await createCluster(side, keptFolder(), true);
 const { dir, fleet, leafPort } = cluster;
 

@@ -8,7 +8,6 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
-import { newestNode } from "../scripts/newest-node.mjs";
 import { addDevices, calm, createCluster, startCluster, until } from "./lib/generated-cluster.mjs";
 import { memory } from "./lib/processes.mjs";
 import { cell, machine, short } from "./lib/report.mjs";
@@ -28,7 +27,7 @@ const [linked = 10_000, sleeping = 90_000] = process.argv.slice(2).map(Number);
 
 const imitation = buildImitation();
 if (imitation instanceof Error) throw imitation;
-const side = frondSide(newestNode({ install: true }) ?? process.execPath, []);
+const side = frondSide(process.execPath, []);
 const cluster = await createCluster(side, keptFolder(), true);
 const { dir, fleet, leafPort } = cluster;
 const { members, fronts, stop } = await startCluster(cluster, join(dir, "stores"));

@@ -1,6 +1,6 @@
 /**
  * Both sides of a request to devices that are asleep: the office sends it and reads the results, and
- * each device answers when it starts. `node examples/fleet-requests.ts` needs Node 22.18 or newer.
+ * each device answers when it starts. Run it with `node examples/fleet-requests.ts`.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

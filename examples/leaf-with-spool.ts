@@ -1,6 +1,6 @@
 /**
  * A device in TypeScript: a leaf node that keeps its readings while the link is down, and follows
- * the link through events. `node examples/leaf-with-spool.ts` needs Node 22.18 or newer.
+ * the link through events. Run it with `node examples/leaf-with-spool.ts`.
  */
 import { type ServerEvent, startServer } from "frond";
 

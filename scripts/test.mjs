@@ -90,10 +90,8 @@ async function run(batch, selection) {
   return code ?? 1;
 }
 
-// Node 20's `--test-only` skips the slow tests inside a suite, so such a file runs whole.
-const hasSuites = (/** @type {string} */ file) => /^\s*(describe|suite)\(/m.test(sourceOf(file));
 const alone = files.filter((file) => ALONE.test(file));
-const whole = files.filter((file) => mode === "slow" && (isSlowFile(file) || hasSuites(file)));
+const whole = files.filter((file) => mode === "slow" && isSlowFile(file));
 const rest = files.filter((file) => !alone.includes(file) && !whole.includes(file));
 // A test that measures the heap collects all garbage, which takes long in a shared process.
 const sharing = rest.filter(

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createServer } from "node:tls";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { OWN_TARGET, pinnedNode } from "../../scripts/newest-node.mjs";
+import { OWN_TARGET, pinnedNode } from "../../scripts/pinned-node.mjs";
 import { exactCpuSeconds, memory } from "../lib/processes.mjs";
 import { freePort, natsSide, startServer } from "../lib/servers.mjs";
 import { certificates, tlsBlocks } from "./row.mjs";

@@ -225,7 +225,7 @@ function unpackDebian(name, program, dir, install) {
   return present();
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   console.log(`nats-server ${NATS_SERVER_VERSION}: ${referenceServer({ install: true })}`);
   console.log(`nats-server ${OLDER_SERVERS["v2.10"]}: ${referenceServer210({ install: true })}`);
   console.log(`nats ${NATS_CLI_VERSION}: ${referenceCli({ install: true })}`);

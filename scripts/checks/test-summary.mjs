@@ -18,8 +18,6 @@ export default async function* summary(events) {
   const skips = new Map();
   /** @type {string[]} The totals repeat these, because CI shows only the end of the output. */
   const failures = [];
-  // Node 20 reports the tests that `--test-only` leaves out as skipped.
-  let unselected = 0;
   let finished = 0;
   const started = performance.now();
   let printed = started;
@@ -39,8 +37,7 @@ export default async function* summary(events) {
       yield `… ${finished} tests after ${Math.round((printed - started) / 1000)} s\n`;
     }
     if (type === "test:stderr") stderr.set(data.file, (stderr.get(data.file) ?? "") + data.message);
-    if (type === "test:pass" && data.skip === "'only' option not set") unselected++;
-    else if (type === "test:pass" && typeof data.skip === "string")
+    if (type === "test:pass" && typeof data.skip === "string")
       skips.set(data.skip, (skips.get(data.skip) ?? 0) + 1);
     if (type === "test:fail") {
       const { error } = data.details;
@@ -57,7 +54,6 @@ export default async function* summary(events) {
     yield* failures.splice(0);
     for (const [reason, count] of skips) yield `${count} skipped: ${reason}\n`;
     skips.clear();
-    const [name, total] = data.message.split(" ");
-    yield `ℹ ${name} ${Number(total) - (name === "tests" || name === "skipped" ? unselected : 0)}\n`;
+    yield `ℹ ${data.message}\n`;
   }
 }

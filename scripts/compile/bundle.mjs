@@ -7,7 +7,7 @@
  *   time that two hundred modules need. What only the commands use is in there too, so that it is no dependency;
  * - `dist/cjs/frond-command.js`, the start of `frond`, and small files with all that `frond auth`, `frond pub` and the other
  *   client verbs need. They have their own copy of the client, whose forty modules take longer to load than Node takes to start;
- * - `dist/bin`, which starts the commands with Node's compile cache, where there is one, and the server with the code of
+ * - `dist/bin`, which starts the commands with Node's compile cache, and the server with the code of
  *   its last start (`src/cli/warm-code.ts`).
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -18,8 +18,8 @@ const IS_SERVICE = `process.argv[2] === "service" && process.argv[3] === "start"
 export const ENABLE_CODE_CACHE = `try {
   const { enableCompileCache } = require("node:module");
   const uid = process.geteuid?.();
-  if (uid === undefined) enableCompileCache?.();
-  else if (enableCompileCache && !process.env.NODE_COMPILE_CACHE && process.env.NODE_DISABLE_COMPILE_CACHE === undefined) {
+  if (uid === undefined) enableCompileCache();
+  else if (!process.env.NODE_COMPILE_CACHE && process.env.NODE_DISABLE_COMPILE_CACHE === undefined) {
     const { lstatSync, mkdirSync, realpathSync } = require("node:fs");
     const { dirname, join } = require("node:path");
     const isRoots = (path, stats = lstatSync(path)) =>

@@ -103,7 +103,7 @@ export async function withDocker(...command) {
   return code ?? 1;
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   const words = process.argv.slice(2);
   mkdirSync(folder, { recursive: true });
   if (words[0] === "--probe") process.exit(await withDocker("sh", "-ec", PROBE, "-", tools));

@@ -18,7 +18,7 @@ import { promisify } from "node:util";
 import { build } from "rolldown";
 import { COMMANDS, launcher } from "../compile/launchers.mjs";
 import { licences } from "../compile/licences.mjs";
-import { NODE_VERSION, OWN_TARGET, pinnedNode } from "../newest-node.mjs";
+import { NODE_VERSION, OWN_TARGET, pinnedNode } from "../pinned-node.mjs";
 import { stripped } from "./strip.mjs";
 import { withTrainingFleet } from "./training-fleet.mjs";
 

@@ -5,7 +5,7 @@
  * compiled on their first call, which took a fifth of the start time. This cache shares Node's
  * folder, which is specific to the Node version and the user.
  */
-import { mkdirSync, readFileSync, rename, statSync, writeFile } from "node:fs";
+import { readFileSync, rename, statSync, writeFile } from "node:fs";
 import module, { createRequire, Module } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { Script } from "node:vm";
@@ -17,7 +17,8 @@ const missing = new Map<string, Script>();
  * Loads CommonJS files into `require`'s cache. List dependencies first. They cannot use `import()`.
  */
 export function loadWarm(files: readonly string[]): void {
-  const folder = cacheFolder();
+  // Deno has no compile cache.
+  const folder = module.getCompileCacheDir?.();
   if (folder === undefined) return;
   for (const file of files) {
     const { size, mtimeMs } = statSync(file);
@@ -50,21 +51,6 @@ export function keepWarm(hasThreads: () => boolean): void {
     });
   }
   missing.clear();
-}
-
-/** Node 20 has no compile cache, so it gets a folder only if the variable of later versions names one. */
-function cacheFolder(): string | undefined {
-  const { getCompileCacheDir } = module as { getCompileCacheDir?: () => string | undefined };
-  if (getCompileCacheDir !== undefined) return getCompileCacheDir();
-  const { NODE_COMPILE_CACHE: root, NODE_DISABLE_COMPILE_CACHE: disabled } = process.env;
-  if (!root || disabled !== undefined) return undefined;
-  const folder = join(root, `${process.version}-${process.arch}-${process.getuid?.() ?? ""}`);
-  try {
-    mkdirSync(folder, { recursive: true });
-    return folder;
-  } catch {
-    return undefined;
-  }
 }
 
 function read(path: string): Buffer | null {

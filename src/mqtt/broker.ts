@@ -47,9 +47,10 @@ export class Broker implements ConnectionHost {
   }
 
   accountOf({ account }: Link): AccountBroker {
-    let broker = this.#accounts.get(account);
-    if (broker === undefined)
-      this.#accounts.set(account, (broker = new AccountBroker(this, account)));
+    const broker = this.#accounts.getOrInsertComputed(
+      account,
+      () => new AccountBroker(this, account),
+    );
     broker.resume();
     return broker;
   }

@@ -29,7 +29,7 @@ test(
     mkdirSync(join(cwd, "scripts"));
     writeFileSync(join(cwd, "npm"), NPM, { mode: 0o755 });
     const env = { PATH: `${cwd}:${process.env["PATH"]}` };
-    const script = readFileSync(join(ROOT, "scripts/newest-node.mjs"), "utf8");
+    const script = readFileSync(join(ROOT, "scripts/pinned-node.mjs"), "utf8");
     const ask = 'import("./scripts/a.mjs").then((m) => console.log(m.pinnedNode("linux-arm64")))';
     let binary = "";
     for (const version of ["26.0.0", "26.0.0", "26.0.1"]) {

@@ -4,7 +4,6 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { buildSync } from "esbuild";
 import { ROOT } from "./tree.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -66,15 +65,8 @@ slowTest("mqtt-sensor.mjs: readings reach the hub after an outage", () => {
   });
 });
 
-/** Node 20 does not run TypeScript. */
-function runTypeScript(file: string): ReturnType<typeof run> {
-  const entryPoints = [`${ROOT}/${file}`];
-  const [program] = buildSync({ entryPoints, format: "esm", write: false }).outputFiles;
-  return run("--input-type=module", "--eval", program?.text ?? "");
-}
-
 slowTest("fleet-requests.ts: a request waits for two devices, of which one fails", () => {
-  deepEqual(runTypeScript("examples/fleet-requests.ts"), {
+  deepEqual(run("examples/fleet-requests.ts"), {
     code: 0,
     lines: [
       "pump-1: waiting (no answer yet)",
@@ -86,7 +78,7 @@ slowTest("fleet-requests.ts: a request waits for two devices, of which one fails
 });
 
 slowTest("leaf-with-spool.ts: readings wait through an outage, and events report the link", () => {
-  const { code, lines } = runTypeScript("examples/leaf-with-spool.ts");
+  const { code, lines } = run("examples/leaf-with-spool.ts");
   equal(code, 0);
   deepEqual(lines.toSorted(), [
     "hub receives 21",

@@ -27,7 +27,7 @@ export function returnFreedMemory({ leafnodes }: Options): void {
   }, TRIM_INTERVAL).unref();
 }
 
-/** Early versions of Node 20 and 22 lack `getBuiltinModule`, and other runtimes lack the module. */
+/** Bun and Deno lack the module. */
 function isExecutable(): boolean {
   return querySystem(() => process.getBuiltinModule("node:sea").isSea(), false);
 }

@@ -82,8 +82,7 @@ export class FilterConfirmations {
   /** A leaf link has announced or withdrawn interest in `subject`. */
   peerChanged(link: Link, subject: string): void {
     if (link.leaf === null || !subject.startsWith(relayPrefixOf(link.leaf.remoteId))) return;
-    const relays = this.#relays.get(link) ?? new Set();
-    this.#relays.set(link, relays);
+    const relays = this.#relays.getOrInsertComputed(link, () => new Set());
     if (link.subs?.has(subject) === true) relays.add(subject);
     else relays.delete(subject);
   }

@@ -31,8 +31,7 @@ export class AnnouncedSubjects {
   /** A leaf link has announced or withdrawn interest in `subject`. */
   peerChanged(link: Link, subject: string): void {
     if (!this.#kind.test(subject)) return;
-    const subjects = this.#byLink.get(link) ?? new Set();
-    this.#byLink.set(link, subjects);
+    const subjects = this.#byLink.getOrInsertComputed(link, () => new Set());
     if (link.subs?.has(subject) === true) subjects.add(subject);
     else subjects.delete(subject);
   }

@@ -219,9 +219,10 @@ export class SpooledCopies {
   #interestOf(link: Link): CopyInterest | null {
     const relay = link.leaf?.relay ?? null;
     if (relay === null || link.state !== "active") return null;
-    let interest = this.#bySpool.get(relay);
-    if (interest === undefined)
-      this.#bySpool.set(relay, (interest = new CopyInterest(this.#engine, this.#port, relay)));
+    const interest = this.#bySpool.getOrInsertComputed(
+      relay,
+      () => new CopyInterest(this.#engine, this.#port, relay),
+    );
     if (interest.link !== link) {
       interest.connect(link);
       this.#byLink.set(link, interest);

@@ -128,8 +128,7 @@ export class ResponseTopics {
   }
 
   #identityOf(link: Link): UserIdentity {
-    const identity = this.#identities.get(link) ?? identityOf(link);
-    this.#identities.set(link, identity);
+    const identity = this.#identities.getOrInsertComputed(link, () => identityOf(link));
     return identity;
   }
 }

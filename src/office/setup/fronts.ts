@@ -4,7 +4,6 @@ import { messageOf, printable } from "../../core/index.ts";
 import type { StreamDevice } from "../../fleet/contract/rows.ts";
 import type { Managed } from "../../server/fleet/config-rules.ts";
 import { BEHIND_FRONTS_TAG, recordFronts } from "../manager/fronts.ts";
-import { groupBy } from "../manager/group-by.ts";
 import type { FleetManager } from "../manager/index.ts";
 import { someOf } from "../manager/words.ts";
 import type { Warn } from "./errors.ts";
@@ -59,7 +58,7 @@ export async function strandedDevices(
   if (stranded.length === 0) return [];
   return [
     heading,
-    ...[...groupBy(stranded, ({ fact }) => fact)].map(
+    ...[...Map.groupBy(stranded, ({ fact }) => fact)].map(
       ([fact, own]) => `  ${someOf(own.map(({ name }) => name))}: ${fact}`,
     ),
     `Keep those machines until "frond fleet push" has given these devices a front that stays. "frond fleet forget" removes a device that will not return`,

@@ -2,8 +2,7 @@
  * The TCP transport that the command line and the account service give to the official client.
  *
  * The official Node transport accepts TLS options only if TLS is mandatory, so it cannot use the
- * system's roots for a `nats://` URL. On Node 20 to 24 it checks the certificate of an IP address
- * against "localhost". It also leaves the socket open after a timeout.
+ * system's roots for a `nats://` URL. It also leaves the socket open after a timeout.
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -139,19 +139,7 @@ function privateKeyObject(seed: Uint8Array): KeyObject {
   return made;
 }
 
-/** Whether this Node imports a private JWK without its public half. Newer versions do not. */
-let importsBareJwk = true;
-
-/** Prefers JWK, because OpenSSL 3.0 takes a millisecond to read DER. Later versions are fast. */
 function importSeed(crv: keyof typeof PKCS8_HEADERS, seed: Uint8Array): KeyObject {
-  if (importsBareJwk) {
-    try {
-      const d = Buffer.from(seed).toString("base64url");
-      return createPrivateKey({ key: { kty: "OKP", crv, d, x: "" }, format: "jwk" });
-    } catch {
-      importsBareJwk = false;
-    }
-  }
   const key = Buffer.concat([PKCS8_HEADERS[crv], seed]);
   return createPrivateKey({ key, format: "der", type: "pkcs8" });
 }

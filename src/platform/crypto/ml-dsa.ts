@@ -1,4 +1,4 @@
-/** ML-DSA from `node:crypto`, on the versions of Node that have it with signature contexts. */
+/** ML-DSA from `node:crypto`, on the runtimes that have it with signature contexts. */
 import {
   createHash,
   createPrivateKey,
@@ -43,7 +43,7 @@ const ML_DSA: MlDsa = {
 
 let isSupported: boolean | undefined;
 
-/** Tries a signature at the first call. Node 24.6 and 24.7 have ML-DSA, but ignore the context. */
+/** Tries a signature at the first call. A runtime may lack ML-DSA, as Deno does, or ignore the context. */
 export function nodeMlDsa(): MlDsa | undefined {
   isSupported ??= honoursContexts();
   return isSupported ? ML_DSA : undefined;

@@ -165,8 +165,7 @@ export class ImagePaths {
       return isOther || kind === "store" || kind === "resolver" ? choose(isOther) : path;
     };
     const key = `${kind} ${path}`;
-    const place = this.#stores.get(key) ?? locateStore();
-    this.#stores.set(key, place);
+    const place = this.#stores.getOrInsertComputed(key, () => locateStore());
     return place;
   }
 

@@ -53,8 +53,7 @@ export function openLoggerCommand(
   const byPriority = new Map<number, Writable>();
   const inputFor = (priority: number): Writable => {
     const args = ["-t", `${tag}[${pid}]`, "-p", `daemon.${SEVERITY_NAMES[priority % 8]}`];
-    const input = byPriority.get(priority) ?? program.start(args);
-    byPriority.set(priority, input);
+    const input = byPriority.getOrInsertComputed(priority, () => program.start(args));
     return input;
   };
   return {

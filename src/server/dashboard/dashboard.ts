@@ -212,8 +212,10 @@ export async function asset(name: string, request: IncomingMessage): Promise<Rep
   });
   const body = Object.hasOwn(ASSETS, name) ? ASSETS[name] : undefined;
   if (body === undefined) throw new MonitorError(404, "page not found");
-  const etag = etags.get(name) ?? `"${createHash("sha256").update(body).digest("base64url")}"`;
-  etags.set(name, etag);
+  const etag = etags.getOrInsertComputed(
+    name,
+    () => `"${createHash("sha256").update(body).digest("base64url")}"`,
+  );
   const type = TYPES[name.slice(name.lastIndexOf(".") + 1)];
   const headers = { "Content-Type": type, "Cache-Control": "no-cache", ETag: etag };
   if (request.headers["if-none-match"] === etag) return { status: 304, headers };

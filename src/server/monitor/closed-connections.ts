@@ -205,8 +205,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   }
 
   #of(account: Account): ClosedOfAccount {
-    let mine = this.#byAccount.get(account);
-    if (mine === undefined) this.#byAccount.set(account, (mine = new ClosedOfAccount(account)));
+    const mine = this.#byAccount.getOrInsertComputed(account, () => new ClosedOfAccount(account));
     return mine;
   }
 

@@ -13,8 +13,10 @@ type Users = ReturnType<typeof collectUsers>["users"];
 const usersByOptions = new WeakMap<Options, Users>();
 
 export function listedUsers(options: Options): Users {
-  const users = usersByOptions.get(options) ?? collectUsers(authOptions(options, "")).users;
-  usersByOptions.set(options, users);
+  const users = usersByOptions.getOrInsertComputed(
+    options,
+    () => collectUsers(authOptions(options, "")).users,
+  );
   return users;
 }
 

@@ -84,8 +84,7 @@ export class Roster implements RosterView {
 
   /** Adds a stored entry, even beyond the limit. The next new device then makes room. */
   restore(entry: RosterEntry): void {
-    let own = this.#accounts.get(entry.account);
-    if (own === undefined) this.#accounts.set(entry.account, (own = new AccountRoster()));
+    const own = this.#accounts.getOrInsertComputed(entry.account, () => new AccountRoster());
     own.entries.set(entry.name, entry);
     this.#count++;
     this.#charge(entry, entry.size);
@@ -147,7 +146,7 @@ export class Roster implements RosterView {
     const logins = new Map<string, Set<string>>();
     for (const { account, name, login } of sightings) {
       const key = `${account} ${name}`;
-      logins.set(key, (logins.get(key) ?? new Set<string>()).add(login));
+      logins.getOrInsertComputed(key, () => new Set()).add(login);
     }
     const isThere = ({ account, login }: RosterEntry, name: string): boolean => {
       const there = logins.get(`${account} ${name}`);

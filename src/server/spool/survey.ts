@@ -42,8 +42,7 @@ function newReader(): FolderReader {
     locate,
     pathOf: join,
     foldersIn(directory) {
-      const folders = listed.get(directory) ?? reading(directory, readFolders);
-      listed.set(directory, folders);
+      const folders = listed.getOrInsertComputed(directory, () => reading(directory, readFolders));
       return folders;
     },
     backlogOf: ({ directory, folder }) =>

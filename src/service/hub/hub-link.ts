@@ -192,8 +192,7 @@ export class HubLink {
   publish(account: string, isRepeated = false): Promise<Published> {
     const key = this.#keyOf(account);
     const deliver = (): Promise<Published> => this.#deliver(account, key, isRepeated);
-    const queued = this.#queued.get(key) ?? this.#mutex.take(key, deliver);
-    this.#queued.set(key, queued);
+    const queued = this.#queued.getOrInsertComputed(key, () => this.#mutex.take(key, deliver));
     return queued.then((result) => (key === this.#keyOf(account) ? result : this.publish(account)));
   }
 

@@ -55,8 +55,7 @@ const closed = new WeakMap<Limits, Limits>();
 
 /** The same limits with no connections allowed. This closes an account without deleting it. */
 export function closedLimits(limits: Limits): Limits {
-  const known = closed.get(limits) ?? { ...limits, conn: 0, leaf: 0 };
-  closed.set(limits, known);
+  const known = closed.getOrInsertComputed(limits, () => ({ ...limits, conn: 0, leaf: 0 }));
   return known;
 }
 

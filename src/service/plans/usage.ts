@@ -78,8 +78,10 @@ export class Usage {
     if (changed && stats.length > 0) this.#forgetGone(new Set(stats.map(({ server }) => server)));
     const live = new Map<string, Pick<Used, "connections" | "leafnodes">>();
     for (const { server, accounts } of stats) {
-      const totals = this.#servers.get(server) ?? new Map<string, readonly [number, number]>();
-      this.#servers.set(server, totals);
+      const totals = this.#servers.getOrInsertComputed(
+        server,
+        () => new Map<string, readonly [number, number]>(),
+      );
       for (const { account, messages, bytes, connections, leafnodes } of accounts) {
         const before = live.get(account) ?? NOTHING;
         live.set(account, {

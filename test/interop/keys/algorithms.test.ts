@@ -259,8 +259,8 @@ test("a reload of allowed_algorithms ends and refuses the logins that it exclude
   );
 });
 
-test("without ML-DSA, the errors name the Node version", { skip: hasMlDsa }, async (t) => {
-  const needs = /ML-DSA keys and JWTs need Node 24\.8 or later/;
+test("without ML-DSA, the errors name the runtime", { skip: hasMlDsa }, async (t) => {
+  const needs = /ML-DSA keys and JWTs are not supported in this runtime/;
   const nkey = encodeChecked(Uint8Array.of(0xa3, 0xe1, 0xa0, ...new Uint8Array(1312)));
   await assert.rejects(start(t, { authorization: { users: [{ nkey }] } }), needs);
   const header = Buffer.from('{"typ":"JWT","alg":"ML-DSA-44"}').toString("base64url");

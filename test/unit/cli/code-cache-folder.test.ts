@@ -2,7 +2,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync, mkdirSync, readdirSync, realpathSync, symlinkSync } from "node:fs";
-import module from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -12,10 +11,7 @@ const { ENABLE_CODE_CACHE }: { ENABLE_CODE_CACHE: string } = await import(
   repoUrl("scripts/compile/launchers.mjs").href
 );
 const [ROOT_USER, USER, OTHER] = [0, 61_234, 61_235];
-const AS_ROOT = {
-  skip: process.geteuid?.() !== 0 && "it needs root",
-  ...(!("enableCompileCache" in module) && { skip: "this Node has no compile cache" }),
-};
+const AS_ROOT = { skip: process.geteuid?.() !== 0 && "it needs root" };
 
 /** The folder that a process of this user chooses for its cache, or null. */
 function cacheOf(uid: number, temporary: string, variables = {}): string | null {

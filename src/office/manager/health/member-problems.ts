@@ -65,7 +65,7 @@ export function membersOf(streams: readonly StreamInfo[]): Members {
     for (const replica of replicas) {
       const [name = ""] = namesOf([replica]);
       if (!isSilent(replica, stream)) working.add(name);
-      else missing.set(name, (missing.get(name) ?? new Set<string>()).add(stream.config.name));
+      else missing.getOrInsertComputed(name, () => new Set()).add(stream.config.name);
     }
   }
   const names = [...working].filter((name) => name !== "" && !missing.has(name)).toSorted();

@@ -164,8 +164,9 @@ function summaryOf(history: History, tally: Tally, cutoff: Cutoff): Note[][] {
     const event = isUnsent && (state === "expired" || state === "cancelled") ? state : "taken";
     const pruned = isUnsent || result >= cutoff.seq ? undefined : state;
     const key = pruned ?? event;
-    if (!ended.has(key)) ended.set(key, []);
-    ended.get(key)?.push({ id, name, event, seq, time, ttl: 0, subject, digest, state: pruned });
+    ended
+      .getOrInsert(key, [])
+      .push({ id, name, event, seq, time, ttl: 0, subject, digest, state: pruned });
   }
   // A note with a digest stands for its plan too.
   const open = history.entriesOf(id).flatMap(({ plan, copies }) =>

@@ -233,14 +233,12 @@ export class History extends Ledger {
   }
 
   #tallyOf(id: string): Tally {
-    let tally = this.tallies.get(id);
-    if (tally === undefined) this.tallies.set(id, (tally = new Tally(id)));
+    const tally = this.tallies.getOrInsertComputed(id, () => new Tally(id));
     return tally;
   }
 
   #numberOf(name: string): number {
-    let number = this.numbers.get(name);
-    if (number === undefined) this.numbers.set(name, (number = this.names.push(name) - 1));
+    const number = this.numbers.getOrInsertComputed(name, () => this.names.push(name) - 1);
     return number;
   }
 }

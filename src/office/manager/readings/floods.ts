@@ -7,7 +7,6 @@ import { RESULTS_STREAM } from "../../../fleet/contract/names.ts";
 import { type Problem, problemOf } from "../../../fleet/contract/problems.ts";
 import { READINGS_STREAM } from "../../../fleet/contract/readings.ts";
 import type { JetStreamApi, StreamInfo } from "../api.ts";
-import { groupBy } from "../group-by.ts";
 import type { ConfinedDevice } from "../health/hub-health.ts";
 import { readDirectly } from "../scan.ts";
 import { NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
@@ -189,7 +188,7 @@ function dataFloods(
 
 /** The largest sum comes first. */
 function byDevice(all: Amounts): { name: string; sum: number; amounts: Amounts }[] {
-  const groups = groupBy(all, ([subject]) => subject.split(".", NAME_DEPTH).at(-1) ?? "");
+  const groups = Map.groupBy(all, ([subject]) => subject.split(".", NAME_DEPTH).at(-1) ?? "");
   return Array.from(groups, ([name, amounts]) => ({
     name: printable(name),
     sum: amounts.reduce((sum, [, amount]) => sum + amount, 0),

@@ -80,8 +80,7 @@ export async function scanSpans(
   const byName = new Map<string, typeof whole>();
   for (const { name, from, to } of spans) {
     if (to < stream.state.first_seq) continue;
-    const own = byName.get(name) ?? { from, to };
-    byName.set(name, own);
+    const own = byName.getOrInsertComputed(name, () => ({ from, to }));
     for (const range of [own, whole])
       [range.from, range.to] = [Math.min(range.from, from), Math.max(range.to, to)];
   }

@@ -2,7 +2,6 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { extname } from "node:path";
 import { messageOf, printable } from "../../../core/index.ts";
-import { groupBy } from "../../manager/group-by.ts";
 import { SetupError } from "../errors.ts";
 import type { FleetFolder } from "../folder.ts";
 import { namesInFile } from "./name-list.ts";
@@ -29,7 +28,9 @@ export class Groups {
   /** Throws if a group's list cannot be read, because any device might be in it. */
   constructor(folder: FleetFolder) {
     const stemOf = (file: string): string => file.slice(0, -extname(file).length);
-    for (const files of groupBy(filesIn(folder), (file) => plainSpelling(stemOf(file))).values()) {
+    for (const files of Map.groupBy(filesIn(folder), (file) =>
+      plainSpelling(stemOf(file)),
+    ).values()) {
       const withEnding = (ending: string): string[] =>
         files.filter((file) => extname(file).toLowerCase() === ending);
       const [[conf], [list]] = [withEnding(".conf"), withEnding(".txt")];

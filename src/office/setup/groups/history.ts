@@ -69,8 +69,9 @@ export class History {
         [SERVER_CONF]: deviceServerConf(this.#folder.record, "device", this.#shared.ports),
         [DEVICE_CONF]: text,
       };
-      const managed = this.#loaded.get(text) ?? managedOf(loadPacked("device", files));
-      this.#loaded.set(text, managed);
+      const managed = this.#loaded.getOrInsertComputed(text, () =>
+        managedOf(loadPacked("device", files)),
+      );
       return managed;
     } catch {
       return null;

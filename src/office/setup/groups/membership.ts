@@ -5,7 +5,6 @@
  * 2. If the lists put a recorded device into another group, or into none, the serial rises.
  * 3. Nobody has a new serial yet, so the record then follows the lists, and drops the devices in no group.
  */
-import { groupBy } from "../../manager/group-by.ts";
 import { SetupError } from "../errors.ts";
 import type { GroupRecord } from "../folder.ts";
 import type { Groups } from "./groups.ts";
@@ -52,7 +51,7 @@ export class Membership {
     const nameOf = (device: string): string =>
       this.#groups.nameOf(device) ?? this.#last.get(device) ?? "";
     const kept = [...this.#last.keys()].filter((device) => !isNewSerial || nameOf(device) !== "");
-    const members = groupBy([...new Set([...kept, ...chosen])].sort(), nameOf);
+    const members = Map.groupBy([...new Set([...kept, ...chosen])].sort(), nameOf);
     const records = [...hashes].map(([name, hash]) => ({
       name,
       hash,

@@ -5,7 +5,6 @@ import { printable } from "../../../core/index.ts";
 import { type Change, CONFIG_SUBJECT, unverifiedChange } from "../../../fleet/contract/change.ts";
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
 import { type JetStreamApi } from "../../manager/api.ts";
-import { groupBy } from "../../manager/group-by.ts";
 import {
   isOversized,
   passFullQueue,
@@ -95,7 +94,7 @@ export async function withdrawAhead(
   // The newest goes first, because deleting the oldest lets the hub send the next.
   const doomed = found.filter(({ stays }) => stays !== true).sort((a, b) => b.seq - a.seq);
   const told = found.filter(({ stays }) => stays === true);
-  for (const [id, own] of groupBy(doomed, (one) => one.id)) {
+  for (const [id, own] of Map.groupBy(doomed, (one) => one.id)) {
     if (id === "")
       await deleteCommands(
         api,
@@ -112,7 +111,7 @@ export async function withdrawAhead(
           );
     told.push(...own.filter(({ name }) => open?.has(name) !== false));
   }
-  for (const [text, own] of groupBy(told, (one) => one.text))
+  for (const [text, own] of Map.groupBy(told, (one) => one.text))
     warn(printable(`${someOf([...new Set(own.map(({ name }) => name))].sort())}: ${text}`));
 }
 

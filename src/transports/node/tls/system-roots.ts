@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { rootCertificates } from "node:tls";
+import { getCACertificates, rootCertificates } from "node:tls";
 
 /** The bundles of Linux distributions and the BSDs. The first one that can be read is used. */
 const BUNDLE_FILES = [
@@ -32,7 +32,7 @@ export interface TrustStore {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly bundleFiles: readonly string[];
   readonly directories: readonly string[];
-  /** `tls.getCACertificates`, which Node has since 22.15. */
+  /** `tls.getCACertificates`, or nothing if that fails. */
   nodeRoots(type: "system" | "default"): readonly string[];
 }
 
@@ -79,11 +79,8 @@ export function readRoots(store: TrustStore): string[] {
 }
 
 function nodeRoots(type: "system" | "default"): readonly string[] {
-  // A default import of `node:tls` would make the bundle load it at every start.
-  const tls = process.getBuiltinModule?.("node:tls") ?? {};
-  const get: unknown = Reflect.get(tls, "getCACertificates");
   try {
-    return typeof get === "function" ? (get as TrustStore["nodeRoots"])(type) : [];
+    return getCACertificates(type);
   } catch {
     return [];
   }

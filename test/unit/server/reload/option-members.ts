@@ -53,7 +53,7 @@ export function optionMembers(): Member[] {
   const file = repoPath("src/config/options.ts");
   const program = ts.createProgram([file], {
     module: ts.ModuleKind.NodeNext,
-    lib: ["lib.es2023.d.ts"],
+    lib: ["lib.es2025.d.ts"],
     types: [],
     strict: true,
   });

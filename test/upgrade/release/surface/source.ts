@@ -14,7 +14,7 @@ const FILES = filesIn(SRC).filter((path) =>
 function program(): ts.Program {
   loaded ??= ts.createProgram(
     FILES.map((path) => join(SRC, path)),
-    { module: ts.ModuleKind.NodeNext, lib: ["lib.es2023.d.ts"], types: [], strict: true },
+    { module: ts.ModuleKind.NodeNext, lib: ["lib.es2025.d.ts"], types: [], strict: true },
   );
   // This also links each node to its parent.
   loaded.getTypeChecker();

@@ -1,6 +1,5 @@
 /**
- * The newest Node, for the benchmarks and the executables: npm ships Node itself, so `.reference/node26` is filled by npm and
- * nothing touches the system. As a script it installs if needed and prints the path of the binary.
+ * The Node that the executables contain. npm ships Node itself, so `.reference/node26` is filled by npm and nothing touches the system.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -49,18 +48,4 @@ export function pinnedNode(target) {
     throw new Error(`npm could not install ${packageName}@${NODE_VERSION} into ${prefix}`);
   }
   return binary;
-}
-
-/**
- * The path of the newest Node's binary; with `install` it is fetched when missing.
- * @param {{ install: boolean }} options
- * @returns {string | null} null if it is not there.
- */
-export function newestNode({ install }) {
-  if (Number(process.versions.node.split(".")[0]) >= 26) return process.execPath;
-  return install || isPinned(placeOf(OWN_TARGET).binary) ? pinnedNode(OWN_TARGET) : null;
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  console.log(newestNode({ install: true }));
 }
