@@ -101,7 +101,7 @@ async function connectAll(job, waiting) {
       devices.push(device);
       if (waiting !== null) commands.push(device.command(`${waiting} ${name}`));
       await device.info();
-      const fields = { name, server_id: `BENCH${name}`, version: "2.15.3", headers: true };
+      const fields = { name, server_id: `BENCH${name}`, version: "2.15.4", headers: true };
       const connect = { ...fields, cluster: name, remote_account: "$G", user: name, pass: "p" };
       const subjects = [`$LDS.${name}`, `commands.${name}.>`, `_INBOX.${name}.*`];
       const interest = subjects.map((subject) => `LS+ ${subject}\r\n`).join("");

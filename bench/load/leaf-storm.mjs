@@ -46,7 +46,7 @@ export async function openLeaf(job, buffer, name) {
   leaf.answersPings = true;
   await leaf.info();
   const id = `BENCHLEAF${name.padStart(8, "0")}`;
-  const connect = { name: id, server_id: id, version: "2.15.3", headers: true, proto: 1 };
+  const connect = { name: id, server_id: id, version: "2.15.4", headers: true, proto: 1 };
   let text = `CONNECT ${JSON.stringify({ ...connect, cluster: "", hub: false })}\r\n`;
   text += `LS+ ${SHARED}\r\n`;
   for (let i = 1; i < job.subscriptions; i++) text += `LS+ fleet.${name}.${i}\r\n`;

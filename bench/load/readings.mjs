@@ -33,7 +33,7 @@ async function logIn({ leafPort }, secureContext, name) {
   await once(plain, "data");
   const socket = connectTls({ socket: plain, host: "127.0.0.1", secureContext });
   await once(socket, "secureConnect");
-  const fields = { name, server_id: `BENCH${name}`, version: "2.15.3", headers: true };
+  const fields = { name, server_id: `BENCH${name}`, version: "2.15.4", headers: true };
   const hello = { ...fields, cluster: name, remote_account: "$G", user: name, pass: "p" };
   const interest = `LS+ $LDS.${name}\r\nLS+ commands.${name}.>\r\nLS+ _INBOX.${name}.*\r\n`;
   socket.write(`CONNECT ${JSON.stringify(hello)}\r\n${interest}PING\r\n`);

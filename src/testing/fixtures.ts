@@ -32,7 +32,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
   return {
     serverId,
     serverName: serverId,
-    version: "2.15.3",
+    version: "2.15.4",
     goVersion: "node",
     gitCommit: "",
     host: "127.0.0.1",

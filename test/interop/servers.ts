@@ -48,7 +48,7 @@ export const frondServer: Program = {
   command: [process.execPath, FROND_SERVER],
   missing: "",
 };
-export const natsServer = reference("nats-server 2.15.3");
+export const natsServer = reference("nats-server 2.15.4");
 export const oldNatsServer = reference("nats-server 2.9.10");
 const server210 = reference("nats-server 2.10.29");
 /**

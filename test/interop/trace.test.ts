@@ -84,19 +84,19 @@ for (const [hub, leaf] of PAIRS) {
     };
     deepEqual(traced(up, "orders"), [
       "Tracing message route to subject orders",
-      'Client "NATS CLI Version N" cid:N server:"HUB" version:"2.15.3"',
+      'Client "NATS CLI Version N" cid:N server:"HUB" version:"2.15.4"',
       '--C Client "listener" cid:N subject:"orders"',
       '~~> Leafnode "LEAF" lid:N',
-      'Leafnode "HUB" lid:N server:"LEAF" version:"2.15.3"',
+      'Leafnode "HUB" lid:N server:"LEAF" version:"2.15.4"',
       '--C Client "listener" cid:N subject:"orders" queue:"q"',
     ]);
     deepEqual(traced(down, "plan"), [
       "Tracing message route to subject plan",
-      'Client "NATS CLI Version N" cid:N cluster:"LEAF" server:"LEAF" version:"2.15.3"',
+      'Client "NATS CLI Version N" cid:N cluster:"LEAF" server:"LEAF" version:"2.15.4"',
       'Mapping subject:"orders"',
       '--C Client "listener" cid:N subject:"orders" queue:"q"',
       '~~> Leafnode "HUB" lid:N',
-      'Leafnode "LEAF" lid:N server:"HUB" version:"2.15.3"',
+      'Leafnode "LEAF" lid:N server:"HUB" version:"2.15.4"',
       '--C Client "listener" cid:N subject:"orders"',
     ]);
   });

@@ -96,7 +96,7 @@ function ownedBy(uid: number, folder = directory()): string {
 }
 
 async function storeOfNatsServer(t: TestContext): Promise<string> {
-  const [program, folder] = [referencePath("nats-server 2.15.3"), directory()];
+  const [program, folder] = [referencePath("nats-server 2.15.4"), directory()];
   ok(program, "nats-server is missing");
   const server = spawn(program, [...PORT_FLAGS, "-js", "-sd", folder]);
   t.after(() => server.kill("SIGKILL"));

@@ -231,7 +231,7 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     );
   });
 
-  const nats = referencePath("nats-server 2.15.3");
+  const nats = referencePath("nats-server 2.15.4");
   test(
     "a cluster runs from install and from plain tar",
     { skip: nats === null && "nats-server is missing" },

@@ -22,7 +22,7 @@ import {
 } from "./debian-fleet.ts";
 import { cannotBoot, type DebianMachine } from "./debian-machine.ts";
 
-const nats = referencePath("nats-server 2.15.3");
+const nats = referencePath("nats-server 2.15.4");
 const members = [...machines];
 const [front, pump] = [addMachine("front"), addMachine("pump-9")];
 

@@ -42,7 +42,7 @@ const OLD = Object.keys(JSON.parse(textOf("test/upgrade/release/releases.json"))
 const NEW = OLD === VERSION ? `${VERSION}.1` : VERSION;
 const LIST = "frond --context acme fleet";
 
-const nats = referencePath("nats-server 2.15.3");
+const nats = referencePath("nats-server 2.15.4");
 const added = (name: string): Host => ({ name, machine: addMachine(name) });
 const members = HOSTS.map((name, i): Host => ({ name, machine: machines[i] ?? hub }));
 const fronts = [added("front-1"), added("front-2")] as const;

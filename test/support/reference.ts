@@ -17,8 +17,7 @@ const url = repoUrl("scripts/checks/reference.mjs");
 const script = (await import(url.href)) as ReferenceScript;
 
 const FINDERS = {
-  "nats-server 2.15.3": script.referenceServer,
-  "nats-server 2.15.4": script.referenceServerNewest,
+  "nats-server 2.15.4": script.referenceServer,
   "nats-server 2.10.29": script.referenceServer210,
   "nats-server 2.9.10": script.debianServer,
   nats: script.referenceCli,

@@ -250,7 +250,7 @@ func (d *device) talk(l *link) error {
 	if l.secure.ConnectionState().DidResume {
 		count("resumed", 1)
 	}
-	fmt.Fprintf(l.secure, `INFO {"server_id":"%s","server_name":"%s","version":"2.15.3","proto":3,"go":"node26.15.1","host":"","port":0,"headers":true,"max_payload":1048576,"client_id":5,"compression":"s2_auto"} `+"\r\n", d.id, d.name)
+	fmt.Fprintf(l.secure, `INFO {"server_id":"%s","server_name":"%s","version":"2.15.4","proto":3,"go":"node26.15.1","host":"","port":0,"headers":true,"max_payload":1048576,"client_id":5,"compression":"s2_auto"} `+"\r\n", d.id, d.name)
 	in := bufio.NewReaderSize(&s2Reader{from: l.secure}, 1024)
 	info, err := in.ReadString('\n')
 	if err != nil || !d.enter(l, loggingIn, 2000) {
@@ -259,7 +259,7 @@ func (d *device) talk(l *link) error {
 	count("logins", 1)
 	signature := base64.RawURLEncoding.EncodeToString(ed25519.Sign(d.key, []byte(nonceIn.FindStringSubmatch(info)[1])))
 	d.Lock()
-	l.secure.Write(append([]byte("\xff\x06\x00\x00S2sTwO"), s2Chunk(fmt.Appendf(nil, `CONNECT {"version":"2.15.3","jwt":"%s","sig":"%s","server_id":"%s","domain":"device","name":"%s","cluster":"%[4]s","headers":true,"jetstream":true,"isolate":true,"compress_mode":"s2_uncompressed","remote_account":"$G","protocol":3}`+"\r\nPING\r\n", d.jwt, signature, d.id, d.name))...))
+	l.secure.Write(append([]byte("\xff\x06\x00\x00S2sTwO"), s2Chunk(fmt.Appendf(nil, `CONNECT {"version":"2.15.4","jwt":"%s","sig":"%s","server_id":"%s","domain":"device","name":"%s","cluster":"%[4]s","headers":true,"jetstream":true,"isolate":true,"compress_mode":"s2_uncompressed","remote_account":"$G","protocol":3}`+"\r\nPING\r\n", d.jwt, signature, d.id, d.name))...))
 	l.pings = []ping{{at: now()}}
 	d.Unlock()
 	for {

@@ -3,7 +3,7 @@
 /** The API level of nats-server 2.15. */
 export const API_LEVEL = 5;
 /** The version of nats-server whose JetStream this is. */
-export const SERVER_VERSION = "2.15.3";
+export const SERVER_VERSION = "2.15.4";
 
 export const MAX_NAME_LENGTH = 255;
 export const MAX_DESCRIPTION_LENGTH = 4096;

@@ -12,7 +12,7 @@ test("a new stream has the defaults of nats-server, in its order", () => {
       '"storage":"file","num_replicas":1,"duplicate_window":120000000000,"compression":"none",' +
       '"allow_direct":false,"mirror_direct":false,"sealed":false,"deny_delete":false,' +
       '"deny_purge":false,"allow_rollup_hdrs":false,"consumer_limits":{},"allow_msg_ttl":false,' +
-      '"metadata":{"_nats.level":"5","_nats.req.level":"0","_nats.ver":"2.15.3"}}',
+      '"metadata":{"_nats.level":"5","_nats.req.level":"0","_nats.ver":"2.15.4"}}',
   );
 });
 

@@ -23,7 +23,7 @@ test("a created consumer shows its defaults and its counts", () => {
     max_waiting: 512,
     max_ack_pending: 1000,
     num_replicas: 0,
-    metadata: { "_nats.level": "5", "_nats.req.level": "0", "_nats.ver": "2.15.3" },
+    metadata: { "_nats.level": "5", "_nats.req.level": "0", "_nats.ver": "2.15.4" },
   });
   deepEqual([response.delivered, response.num_pending], [{ consumer_seq: 0, stream_seq: 0 }, 3]);
 });
