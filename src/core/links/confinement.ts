@@ -1,9 +1,14 @@
 /** The rules of `confinesLogins` for the links that a server accepts. A browser does not load them. */
-import { quoteText } from "../bytes/ascii.ts";
+import { goQuote, quoteText } from "../bytes/ascii.ts";
 import type { Link } from "../model/link/link.ts";
-import type { Message } from "../model/message.ts";
+import { type Message, replyOf } from "../model/message.ts";
 import { hasForeignReply } from "../routing/replies/own-replies.ts";
+import { logViolation } from "../runtime/log/violations.ts";
 import type { LinksHost } from "./host.ts";
+
+const DOLLAR = 36;
+/** A stream may be named API, so `ACK` and `FC` are no domains. */
+const API = /^\$(?:JS\.(?:(?!ACK\.|FC\.)[^.]+\.)?API|SYS\.REQ)\./;
 
 /** Unlike the identity, a JWT's name stays the same when a device gets a new key. */
 const loginName = ({ user }: Link): string => user?.nameTag || (user?.identity ?? "");
@@ -25,8 +30,21 @@ export function replacedBy(engine: LinksHost, link: Link, named: readonly Link[]
 
 /** HOT PATH. Removes a foreign reply subject. Returns null, or a function that puts it back. */
 export function removeForeignReply(engine: LinksHost, link: Link, m: Message): (() => void) | null {
-  if (m.replyEnd === 0 || engine.options.confinesLogins !== true) return null;
+  if (m.replyEnd === 0) return null;
+  if (m.bytes[m.replyStart] === DOLLAR && callsApi(engine, link, m)) return removeReply(m);
+  if (engine.options.confinesLogins !== true) return null;
   return hasForeignReply(engine, link, m) ? removeReply(m) : null;
+}
+
+/** Whether the answer would be a request that this leaf node may not make. This needs no setting. */
+function callsApi(engine: LinksHost, link: Link, m: Message): boolean {
+  const filter = link.leaf?.solicited === false ? link.permissions?.publish : undefined;
+  if (filter === undefined) return false;
+  const reply = replyOf(m);
+  if (!API.test(reply) || filter.allows(reply)) return false;
+  const text = `Removed the reply subject ${goQuote(reply)}, because the login may not publish to it`;
+  logViolation(engine, link, text);
+  return true;
 }
 
 /** The parser reuses the frame for an identical control line, which must be counted too. */
