@@ -32,7 +32,7 @@ const ABANDONED_AFTER: Millis = 90 * 86_400_000;
 const RECOVERED = "the store";
 
 /** The sequence in a generated ID, or 0. */
-function sequenceOf(id: Latin1): number {
+export function sequenceOf(id: Latin1): number {
   if (id.charCodeAt(0) !== FIRST_CHARACTER || id.length > SPOOL_TOKEN_LENGTH + MAX_DIGITS) return 0;
   let seq = 0;
   for (let at = SPOOL_TOKEN_LENGTH; at < id.length; at++) {
@@ -100,7 +100,9 @@ export class SpoolIds {
     if (view.seq <= this.#coveredSeq) return;
     const seq = sequenceOf(id);
     // Only a message that is published to the stream can have a mark.
-    if (seq > 0 && this.#stream.config.subjects.length > 0) this.#remember(id, seq, view);
+    // A client is no spool, and may only have copied the ID.
+    const mayBeSpooled = seq > 0 && (this.#isReading || this.#stream.bus.leafSender() !== null);
+    if (mayBeSpooled && this.#stream.config.subjects.length > 0) this.#remember(id, seq, view);
     if (this.#runs === null) return;
     if (view.seq > this.#lastSeq) this.#lastSeq = view.seq;
     this.#journal?.count(view);
