@@ -158,6 +158,14 @@ export class FeaturePort extends FeatureRunner {
     this.requestFlush();
   }
 
+  /** Asks the peer to say `safe` after each further PING. */
+  askForCustody(link: Link): void {
+    const custody = link.leaf?.custody;
+    if (custody?.isOffered !== true || custody.isAsked) return;
+    custody.isAsked = true;
+    send(this.engine, link, 'INFO {"safe":-1}\r\n');
+  }
+
   /**
    * Sends a small request to a service of the server behind a leaf link. It overtakes waiting
    * messages and ignores the JetStream domain border. The caller checks the link's permissions, and

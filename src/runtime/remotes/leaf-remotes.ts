@@ -1,6 +1,6 @@
 /** The leaf remotes of a server: adds and removes them, and finds the remote of a link. */
 import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config/index.ts";
-import type { Link, Uplink } from "../../core/index.ts";
+import type { Link } from "../../core/index.ts";
 import { StartError } from "../start-error.ts";
 import { credentialsFault, credentialsWarning } from "./credentials.ts";
 import type { RemoteHost } from "./host.ts";
@@ -39,15 +39,6 @@ export class LeafRemotes {
     return remote;
   }
 
-  readonly #uplinksOf = (account: string): Uplink[] =>
-    this.all
-      .filter(({ options }) => options.account === account && !options.hub && !options.disabled)
-      .map(({ link, options, lastError, flaps }) => ({
-        link,
-        isStarting: lastError === "" && flaps === 0,
-        hasSpool: options.spool !== null,
-      }));
-
   /** Adds a remote that does not dial until it is started. */
   create(options: LeafRemoteOptions): Remote {
     const host = this.#host;
@@ -55,7 +46,6 @@ export class LeafRemotes {
       this.#byLink.set(link, remote);
     });
     this.all.push(remote);
-    host.engine.hooks.uplinks = this.#uplinksOf;
     const warning = credentialsWarning(options, host.platform);
     if (warning !== null) host.log("warn", "", warning);
     const fault = credentialsFault(options, host.platform);

@@ -1,12 +1,12 @@
 /** Delays the PONG to a publisher until the messages before its PING are committed to the spools. */
 import { isOpen, type Link } from "../../core/index.ts";
-import type { Spool } from "../../spool/index.ts";
+import type { LinkSpool } from "./link-spool.ts";
 
 /** A peer that sends more PINGs gets their PONGs together with the last one that is listed. */
 const MAX_LISTED = 64;
 
 /** The last sequence that a link has written to each spool. */
-export type Writes = readonly (readonly [Spool, number])[];
+export type Writes = readonly (readonly [LinkSpool, number])[];
 
 interface Held {
   writes: Writes;
@@ -26,7 +26,7 @@ export class CommitPongs {
     else Object.assign(last, { writes, count: last.count + 1 });
     this.#held.set(link, waiting);
     // The callback wakes the server, which then calls `release`.
-    for (const [spool] of writes) spool.commit(() => {});
+    for (const [{ spool }] of writes) spool.commit(() => {});
     return true;
   }
 
@@ -34,7 +34,7 @@ export class CommitPongs {
     if (this.#held.size === 0) return;
     for (const [link, waiting] of this.#held) {
       for (let [first] = waiting; first !== undefined && isOpen(link); [first] = waiting) {
-        if (!first.writes.every(([spool, seq]) => spool.isCommitted(seq))) break;
+        if (!first.writes.every(([linked, seq]) => linked.isSafe(link, seq))) break;
         waiting.shift();
         for (let i = 0; i < first.count; i++) first.send();
       }

@@ -74,7 +74,9 @@ export function withoutBatch(m: Message): Message {
 }
 
 /** The start of a reply subject that reaches the spool which has sent it, and no publisher behind. */
-export function spoolReplyIn(reply: Latin1): Latin1 | null {
+export function spoolReplyOf(message: Message): Latin1 | null {
+  const m = withoutBatch(message);
+  const reply = latin1(m.bytes, m.replyStart, Math.min(m.replyEnd, m.replyStart + 256));
   return (/^_INBOX[^~]*\.~\w{10}\.r?\d+(?=\.|$)/.exec(reply)?.[0] as Latin1 | undefined) ?? null;
 }
 

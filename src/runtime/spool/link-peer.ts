@@ -10,9 +10,9 @@ import {
   type QueueGroup,
   roomForRelay,
   subjectOf,
-  UPLINK_ONLY_MARK,
 } from "../../core/index.ts";
 import {
+  AT_SITE,
   type Peer,
   type Reply,
   type Spool,
@@ -77,7 +77,7 @@ export class LinkPeer implements Peer {
   }
 
   get passedOn(): number {
-    return this.#shared.onward?.confirmed[this.#isUrgent ? 1 : 0] ?? this.confirmed;
+    return this.#leaf.custody.safe(this.#output, this.#isUrgent);
   }
 
   /**
@@ -104,12 +104,7 @@ export class LinkPeer implements Peer {
   }
 
   room(): number {
-    if (!this.isReady) return 0;
-    const room = roomForRelay(this.#engine, this.link, this.#isUrgent);
-    const { siteWindow, fed } = this.#shared;
-    return siteWindow === null || fed !== null
-      ? room
-      : Math.min(room, siteWindow.room(this.#isUrgent));
+    return this.isReady ? roomForRelay(this.#engine, this.link, this.#isUrgent) : 0;
   }
 
   judge(record: SpoolRecord, stored = record): Verdict {
@@ -120,12 +115,6 @@ export class LinkPeer implements Peer {
 
   send(record: SpoolRecord, reply: Reply, mark: string): boolean {
     const shared = this.#shared;
-    // The site recognises a message that is only for its subscribers by the reply subject.
-    if (reply === "none" && shared.fed !== null) reply = "first";
-    if (shared.seenAtSite?.has(record.seq) === true && shared.hasInbox) {
-      if (reply === "none") reply = "first";
-      mark = UPLINK_ONLY_MARK + mark;
-    }
     const m =
       reply === "none"
         ? this.#message
@@ -160,6 +149,7 @@ export class LinkPeer implements Peer {
       (sendFilter === null || match.allows(sendFilter, this.#subject)) &&
       (quietSend === null || !record.isReserved || quietSend.allows(record.subject));
     if (!isPermitted) {
+      if (record.wasServed(AT_SITE)) return "unneeded";
       if (record.isReserved && this.#policy.isUnneeded(link, record.subject)) return "unneeded";
       // The original reports the real cause, and wider permissions would not release its copy.
       if (this.#policy.awaitsOriginal?.(link, record.subject) === true) return this.#blocked("");

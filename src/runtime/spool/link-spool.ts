@@ -5,6 +5,7 @@
 import {
   type Account,
   type ClosedState,
+  isHandedOver,
   isLeafEcho,
   isSubset,
   KIND_LEAF,
@@ -12,19 +13,21 @@ import {
   latin1Bytes,
   LeafState,
   Link,
-  type Message,
+  Message,
   type Millis,
   originOf,
   type QueueGroup,
   type Relay,
+  repeatAge,
   Subscription,
   utf8ToLatin1,
   withName,
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
 import {
+  AT_SITE,
   copyOldest,
-  RECEIPT,
+  EARLIER,
   type Spool,
   type SpoolRecord,
   type SpoolSettings,
@@ -33,11 +36,10 @@ import {
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import { type Inbox, withoutBatch } from "./inbox.ts";
+import { HubInterest } from "./hub-interest.ts";
+import { type Inbox, spoolReplyOf, withoutBatch } from "./inbox.ts";
 import { LinkPeer } from "./link-peer.ts";
-import { Receipts } from "./receipts.ts";
 import { Selection } from "./selection.ts";
-import { SiteWindow } from "./site-window.ts";
 import type { SpoolServer } from "./slot.ts";
 import {
   expectsAcks,
@@ -53,6 +55,14 @@ const UNTRUSTED_HUB =
 
 /** Set if the permissions of the last link stopped all of MQTT's copies, as those of a fleet do. */
 const NO_COPIES_NOTE = "no-copies";
+
+const ALL = ">" as Latin1;
+/** JetStream's error for a full queue, whose retries do not wait for the byte budget. */
+const FULL = JSON.stringify({
+  error: { code: 429, err_code: 10_167, description: "the site's spool is full" },
+  stream: "spool",
+  seq: 0,
+});
 
 const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
@@ -101,7 +111,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #notedFilter: unknown;
   /** The inbox that a link has announced in its handshake. */
   #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
-  #receipts: Receipts | null = null;
+  readonly #hubInterest: HubInterest;
+  /** Takes the messages of other spools that `subjects` does not cover. */
+  #transit: Subscription | null = null;
   #acknowledgements: Acknowledgements | null = null;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
@@ -120,6 +132,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.spool = spool;
     this.denials = new Denials(spool);
     this.path = path;
+    this.#hubInterest = new HubInterest(spool.queue.log);
     this.wanted = wanted;
     this.#selection = new Selection(wanted);
     this.#account = engine.account(wanted.owner.account);
@@ -131,6 +144,11 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   get link(): Link | null {
     return this.#peer?.link ?? null;
+  }
+
+  get isOfUplink(): boolean {
+    const { remote } = this.wanted;
+    return remote?.options.hub === false && Boolean(this.server.options.leafnodes.port);
   }
 
   get account(): string {
@@ -235,7 +253,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
         receive,
       });
     });
-    this.spool.hub?.configure(options.subjects.map(utf8ToLatin1));
+    const receive = (source: Link | null, m: Message): number => this.#take(source, m, -1);
+    const transit = { takesImports: true, isRelay: true, receive };
+    if (this.isOfUplink) this.#transit = this.host.port.subscribe(this.#account, ALL, transit);
+    this.spool.hub?.configure(this.#subjects);
     this.#announce();
   }
 
@@ -256,7 +277,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     if (leaf === null || absent === null) return;
     leaf.relay = this;
     this.wake();
-    const { options, policy } = this.wanted;
+    const { policy } = this.wanted;
+    if (this.isOfUplink) this.#hubInterest.linkUp(link);
     const announced = this.#first?.link === link ? this.#first.inbox : null;
     this.#first = null;
     const shared = (this.#peer = new SpoolLink(this, link, announced));
@@ -266,7 +288,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     if (leaf.isolated && leaf.isSpoke && !leaf.isUplink)
       shared.log("warn", `takes no messages of other leaf nodes: with isolate, ${UNTRUSTED_HUB}`);
     const peerOf = (isUrgent: boolean): LinkPeer => new LinkPeer(shared, this, policy, isUrgent);
-    this.spool.connect(shared, peerOf).configure(options.subjects.map(utf8ToLatin1));
+    this.spool.connect(shared, peerOf).configure(this.#subjects);
   }
 
   /** `reason` is given if the link has closed. */
@@ -284,7 +306,6 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** Takes no more messages. */
   detach(): void {
     this.isActive = false;
-    this.#receipts?.stop();
     this.#acknowledgements?.commit();
     this.disconnect();
     this.#unsubscribe();
@@ -297,9 +318,20 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   run(): void {
     this.#notePermissions();
-    if (this.#peer?.mustResend === true) this.#resend(this.#peer);
+    if (this.isOfUplink && this.#isReady) this.#hubInterest.save();
     this.#acknowledgements?.commit();
     (this.#peer ?? this.spool).run();
+  }
+
+  /**
+   * Whether `link`, or any link with null, may be told that its messages up to `seq` are safe. A spool
+   * that cannot sync must not take the place of another one's files, so it has to deliver them first.
+   */
+  isSafe(link: Link | null, seq: number): boolean {
+    const { spool } = this;
+    const isOfSpool = this.isOfUplink && (link === null || link.leaf?.custody.isWanted === true);
+    if (!isOfSpool || this.#isDurable) return spool.isCommitted(seq);
+    return spool.queue.count === 0 || spool.queue.log.index.next(0) > seq;
   }
 
   /** The last sequence that came from this link, or 0. */
@@ -319,7 +351,20 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   claims(source: Link | null, m: Message): boolean {
-    return !this.isSending && this.#selection.indexOf(source, m) >= 0;
+    if (this.isSending) return false;
+    const selection = this.#selection;
+    return (
+      selection.indexOf(source, m) >= 0 || (this.isOfUplink && selection.isInTransit(source, m))
+    );
+  }
+
+  /** A message that is refused before routing reaches the site's receivers once, when it is sent again. */
+  refuses(source: Link, m: Message): boolean {
+    if (!this.isOfUplink || source.account !== this.#account) return false;
+    if (!this.#selection.isInTransit(source, m) || this.#hasRoom(source, m)) return false;
+    if (this.#selection.indexOf(source, m) < 0 && !this.#mayBeWanted(m)) return false;
+    this.#refuse(source, m);
+    return true;
   }
 
   incoming(m: Message): Message | null {
@@ -331,6 +376,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   subscribed(subject: Latin1, queue: Latin1): void {
     // Inboxes come and go all the time, and each could start a rescan.
     if (subject.startsWith("_INBOX.") && !this.covers(subject)) return;
+    if (this.isOfUplink) this.#hubInterest.subscribed(subject);
     if (queue === "") this.spool.hub?.subscribed(subject);
     this.reconsider(subject);
   }
@@ -347,14 +393,17 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return server.fleet?.devices?.nameOf(remote.identity) ?? "";
   }
 
-  /** Starts again as on a new link, whose new inbox gets no answers to earlier batches. */
-  #resend(before: SpoolLink): void {
-    const { link, onward, siteWindow } = before;
-    const seen = before.collectSeen();
-    this.connect(link);
-    if (this.#peer !== null && onward?.hasOverflowed === true)
-      this.#peer.siteWindow = new SiteWindow(link, onward, siteWindow);
-    if (!seen.isEmpty) this.#peer?.replay(seen);
+  get #subjects(): Latin1[] {
+    return [...this.wanted.options.subjects.map(utf8ToLatin1), ...(this.isOfUplink ? [ALL] : [])];
+  }
+
+  get #isDurable(): boolean {
+    return this.path !== "" && this.spool.queue.log.failure === null;
+  }
+
+  /** The first PONG follows the hub's interest. */
+  get #isReady(): boolean {
+    return (this.#peer?.output.confirmed(false) ?? -1) >= 0;
   }
 
   /** A hub may send its permissions after the handshake, and change them later. */
@@ -369,6 +418,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
     if (this.#selection.indexOf(source, m) !== index || this.#selection.deniesRenamed(m)) return 0;
+    const isInTransit = this.isOfUplink && this.#selection.isInTransit(source, m);
+    if (index < 0 && !(isInTransit && this.#mayBeWanted(m))) return 0;
     const to = this.#peer?.link ?? this.#absentLink;
     if (isLeafEcho(source, m, to, true)) {
       if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);
@@ -383,13 +434,48 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     if (source !== null && this.#selection.acknowledges(source, m))
       return this.#takeAndAnswer(source, m, served);
     const single = withoutBatch(m);
-    const isStored = this.spool.add(single, served);
+    const isStored =
+      source !== null && isInTransit
+        ? this.#takeOver(source, single, served, index < 0)
+        : this.spool.add(single, served);
     this.wake();
-    // A spool in memory must not take the place of the other one's files.
-    if (isStored && single.replyEnd !== 0 && this.path !== "" && this.wanted.remote)
-      (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored(single);
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
+  }
+
+  /** Stores the message of another spool, or refuses it, so that the other spool keeps it. */
+  #takeOver(source: Link, m: Message, groups: string, isImplicit: boolean): boolean {
+    const { bytes, replyStart, replyEnd } = m;
+    const isOurs = isHandedOver(bytes, replyStart, replyEnd);
+    const notes = [groups, isImplicit && this.#isAtSite(source, m) ? AT_SITE : ""];
+    if (isOurs) notes.push(EARLIER + repeatAge(bytes, replyStart, replyEnd));
+    const served = notes.filter(Boolean).join(" ");
+    const kept = isOurs ? Object.assign(new Message(), m, { replyStart: 0, replyEnd: 0 }) : m;
+    if (this.#hasRoom(source, m) && this.spool.add(kept, served)) return true;
+    this.#refuse(source, m);
+    return false;
+  }
+
+  /** In an outage, a refusal would stop the site's own receivers too, so their messages replace the oldest. */
+  #hasRoom(source: Link, m: Message): boolean {
+    return (
+      this.spool.fits(m, "") || (this.#isDurable && !this.#isReady && this.#isAtSite(source, m))
+    );
+  }
+
+  #mayBeWanted(m: Message): boolean {
+    return this.#hubInterest.mayWant(m) || this.spool.stored.all.match(m);
+  }
+
+  #isAtSite(source: Link, m: Message): boolean {
+    const { singles, queues, servers } = this.#account.resolve(m).result;
+    const isLocal = ({ link, receiver }: Subscription): boolean =>
+      receiver?.isRelay !== true && link !== source && link.leaf?.isUplink !== true;
+    return [singles, servers, ...queues.map(({ subs }) => subs)].some((subs) => subs.some(isLocal));
+  }
+
+  #refuse(source: Link, m: Message): void {
+    this.host.port.askPeer(source, spoolReplyOf(m) as Latin1, "", FULL);
   }
 
   /** A refused message counts as delivered too, or its publisher would also get "no responders". */
@@ -408,14 +494,6 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const text = `Isolation keeps this link's messages out of ${labelOf(this.wanted)}: ${UNTRUSTED_HUB}`;
     this.server.engine.log("warn", source, text);
   }
-
-  readonly #sendReceipt = (subject: Latin1): void => {
-    const { port } = this.host;
-    port.publish(
-      port.own(this.#account),
-      port.frame({ subject, reply: "", header: null, payload: RECEIPT }),
-    );
-  };
 
   /** Stops reading from the link whose input is being parsed, until the disk has caught up. */
   #pausePublisher(): void {
@@ -437,6 +515,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   #unsubscribe(): void {
+    if (this.#transit !== null) this.host.port.unsubscribe(this.#transit);
+    this.#transit = null;
     for (const sub of this.#subscriptions.splice(0)) this.host.port.unsubscribe(sub);
     this.#announce();
   }

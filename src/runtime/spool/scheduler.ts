@@ -57,8 +57,8 @@ export class SpoolScheduler {
   /** See `SpoolService.whenCommitted`. */
   whenCommitted(link: Link, done: () => void): boolean {
     const writes = [...this.#due, ...this.#uncommitted]
-      .map((linked) => [linked.spool, linked.writtenBy(link)] as const)
-      .filter(([spool, seq]) => !spool.isCommitted(seq));
+      .map((linked) => [linked, linked.writtenBy(link)] as const)
+      .filter(([linked, seq]) => !linked.isSafe(link, seq));
     return this.#pongs.hold(link, writes, done);
   }
 
@@ -71,7 +71,7 @@ export class SpoolScheduler {
     const { spool } = linked;
     const { queue } = spool;
     linked.run();
-    if (queue.isUnused || spool.isCommitted(queue.log.lastSeq)) this.#uncommitted.delete(linked);
+    if (queue.isUnused || linked.isSafe(null, queue.log.lastSeq)) this.#uncommitted.delete(linked);
     else this.#uncommitted.add(linked);
     const waiting = this.#waiting[linked.wanted.owner.kind];
     if (queue.count === 0) waiting.delete(linked);

@@ -153,6 +153,7 @@ export class SpoolSlot extends FeatureSlot implements StandIns {
     apply: () => void,
   ): Promise<void> {
     const hasSpools =
+      (remotes.length > 0 && Boolean(options.leafnodes.port)) ||
       remotes.some((one) => ("identity" in one ? one.options : one).spool !== null) ||
       options.leafnodes.spools.some(({ subjects }) => subjects.length > 0);
     if (this.isStopped || (!hasSpools && this.service === null)) return apply();

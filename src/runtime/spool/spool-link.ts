@@ -1,6 +1,5 @@
 /** HOT PATH (bench rows with a spool). A spool's use of one leaf link, which its two lanes share. */
 import {
-  askOnward,
   type BaseEngine,
   type ClosedState,
   type FeaturePort,
@@ -13,11 +12,8 @@ import {
   Message,
   type Millis,
   type PacedOutput,
-  sendOnward,
   skipMarks,
   type SubjectFilter,
-  UPLINK_ONLY_MARK,
-  type UplinkKind,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import {
@@ -33,8 +29,6 @@ import { queueMicrotask } from "../../transports/timers.ts";
 import type { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { Inbox, inboxRuleFor } from "./inbox.ts";
-import { SeenAtSite } from "./seen-at-site.ts";
-import type { SiteWindow } from "./site-window.ts";
 import type { SpoolServer } from "./slot.ts";
 
 /** An answer above this server's `max_payload` would close the link. */
@@ -45,8 +39,6 @@ const MAX_REQUEST_BYTES = 256;
 const START_TIME: Millis = 2000;
 const START_ROUND_TRIPS = 4;
 const INBOX_WAIT: Millis = 1000;
-/** While a site's uplink is down, the site's own streams have this long to answer. */
-const FEED_DELAY: Millis = 1000;
 /** With `confirm: auto`, a refused inbox is tried again at doubling intervals. */
 const MIN_INBOX_RETRY: Millis = 10_000;
 const MAX_INBOX_RETRY: Millis = 300_000;
@@ -95,14 +87,6 @@ export class SpoolLink implements HubLink {
   /** The link's messages in both directions that are the spool's, and the size of the incoming ones. */
   ownMessages = 0;
   #ownBytesIn = 0;
-  seenAtSite: SeenAtSite | null = null;
-  fed: SeenAtSite | null = null;
-  /** Set from an overflow at the site until the spool is empty. */
-  siteWindow: SiteWindow | null = null;
-  #resends: number;
-  #wasDown = false;
-  /** Since when the spool is held up in an outage of the site's uplink, and has had no answer. */
-  #heldUpAt: Millis = Infinity;
   readonly #owner: LinkOwner;
   readonly #startedAt: Millis;
   readonly #logged = new Set<string>();
@@ -127,58 +111,12 @@ export class SpoolLink implements HubLink {
     this.denials = owner.denials;
     this.#inbox = announced;
     if (announced !== null) this.#inboxState = "announced";
-    this.#resends = this.leaf.onward?.resends ?? 0;
     this.#readRules();
-    if (this.onward !== null) askOnward(this.engine, link, this.onward);
+    this.port.askForCustody(link);
   }
 
-  /** Null unless the spool waits for the uplinks of a site. */
-  get onward(): LeafState["onward"] {
-    return this.#owner.spool.settings.confirm === "hub" ? null : this.leaf.onward;
-  }
-
-  get uplink(): UplinkKind {
-    return this.onward?.kind ?? "";
-  }
-
-  get isUplinkDown(): boolean {
-    return this.onward?.isDown === true;
-  }
-
-  get joiningSince(): Millis {
-    return this.onward?.joiningSince ?? -Infinity;
-  }
-
-  /** Whether the site has asked for the unconfirmed messages, or has an uplink that no trial has seen. */
-  get mustResend(): boolean {
-    const { onward, fed } = this;
-    if (
-      fed !== null &&
-      (this.#owner.spool.settings.confirm !== "auto" || onward?.resends !== this.#resends)
-    )
-      return true;
-    if (onward === null) return false;
-    this.#wasDown ||= onward.isDown;
-    if (onward.resends === this.#resends) return false;
-    this.#resends = onward.resends;
-    return this.#wasDown || !this.#owner.spool.isIdle;
-  }
-
-  /** All messages that the site's subscribers have got so far, including those in flight. */
-  collectSeen(): SeenAtSite {
-    const { queue, flying } = this.#owner.spool;
-    const seen = this.fed ?? this.seenAtSite ?? new SeenAtSite();
-    seen.prune((from) => queue.log.index.next(from));
-    for (const seq of flying) seen.add(seq);
-    return seen;
-  }
-
-  /** Tells the site how to recognise the messages that only its uplinks must get. */
-  replay(seen: SeenAtSite): void {
-    if (this.#inbox === null) return;
-    this.seenAtSite = seen;
-    const prefix = JSON.stringify(this.#inbox.prefix + UPLINK_ONLY_MARK);
-    sendOnward(this.engine, this.link, "replay", `,"reply_prefix":${prefix}`);
+  get isSite(): boolean {
+    return this.leaf.custody.isOfSite && this.#owner.spool.settings.confirm !== "hub";
   }
 
   get isNatsServer(): boolean {
@@ -191,8 +129,8 @@ export class SpoolLink implements HubLink {
 
   /** A Frond site without a cluster announces its own name as one, and says what it is instead. */
   get isClustered(): boolean {
-    const { solicited, remoteCluster, remoteName, onward } = this.leaf;
-    return solicited && remoteCluster !== "" && (onward === null || remoteCluster !== remoteName);
+    const { solicited, remoteCluster, remoteName, custody } = this.leaf;
+    return solicited && remoteCluster !== "" && (!custody.isOfSite || remoteCluster !== remoteName);
   }
 
   get keepsHeaders(): boolean {
@@ -317,11 +255,11 @@ export class SpoolLink implements HubLink {
     return () => {
       const isPonged = window.answered > pings && output.confirmed(false) >= position;
       if (!isPonged) this.askToConfirm(false);
-      const onward = isOnward ? this.onward : null;
-      if (!isPonged || onward === null) return isPonged;
-      const isPassedOn = onward.confirmed[0] >= position && onward.confirmed[1] >= urgentPosition;
-      if (!isPassedOn) askOnward(this.engine, link, onward);
-      return isPassedOn;
+      if (!isPonged || !isOnward) return isPonged;
+      const { custody } = this.leaf;
+      return (
+        custody.safe(output, false) >= position && custody.safe(output, true) >= urgentPosition
+      );
     };
   }
 
@@ -371,7 +309,6 @@ export class SpoolLink implements HubLink {
     const end = m.payloadStart + m.size;
     const { hub, batches } = this.#owner.spool;
     if (hub === null) return null;
-    if (!isOfRequest) this.#heldUpAt = Infinity;
     if (bytes[at] === HYPHEN) {
       batches?.answer(inbox.batchIdOf(m), inbox.batchPlaceOf(m), bytes, start, end);
       return null;
@@ -396,7 +333,6 @@ export class SpoolLink implements HubLink {
       this.#inboxState = "unused";
     }
     spool.run();
-    if (this.onward !== null) this.#askSite(this.onward);
     // A spool with messages runs twice a second, so this needs no timer.
     const remote = this.denials.isEmpty ? undefined : server.remotes.of(link);
     if (remote === undefined || !this.denials.isDue(engine.now, this.#liveMessages)) return;
@@ -419,38 +355,12 @@ export class SpoolLink implements HubLink {
   /** Without an inbox, a Frond hub returns the answers of its own streams, but not those of others. */
   get #lacksInbox(): boolean {
     if (this.#inbox === null) return true;
-    const { onward, peerImportsServices } = this.leaf;
-    return this.#inbox.isDirect && (this.isClustered || onward !== null || peerImportsServices);
+    const { custody, peerImportsServices } = this.leaf;
+    return this.#inbox.isDirect && (this.isClustered || custody.isOfSite || peerImportsServices);
   }
 
   get #liveMessages(): number {
     return this.link.inMsgs + this.link.outMsgs - this.ownMessages;
-  }
-
-  #askSite(onward: NonNullable<LeafState["onward"]>): void {
-    const { spool } = this.#owner;
-    const { now } = this.engine;
-    const isHeldUp = (onward.isDown || onward.isStalled) && spool.isHeldUp;
-    this.#heldUpAt = isHeldUp ? Math.min(this.#heldUpAt, now) : Infinity;
-    if (now - this.#heldUpAt >= FEED_DELAY) this.#startFeed(onward.kind);
-    this.fed?.pruneIfDoubled((from) => spool.queue.log.index.next(from));
-    if (spool.queue.count === 0) this.siteWindow = this.seenAtSite = null;
-    if (this.siteWindow?.needsPong === true) this.askToConfirm(true);
-    if (spool.awaitsSite || this.siteWindow !== null) askOnward(this.engine, this.link, onward);
-  }
-
-  /**
-   * The site's subscribers must not wait for answers that cannot come. The spool then sends its messages
-   * for them alone, until the site asks for all of them again. A site with a spool sends receipts instead.
-   */
-  #startFeed(kind: UplinkKind): void {
-    const { spool } = this.#owner;
-    if (this.fed !== null || kind !== "queue" || spool.settings.confirm !== "auto") return;
-    if (!this.hasInbox || spool.isStopping) return;
-    this.fed = this.collectSeen();
-    const prefix = JSON.stringify(this.useInbox().prefix);
-    sendOnward(this.engine, this.link, "feed", `,"reply_prefix":${prefix}`);
-    spool.run();
   }
 
   #readRules(): void {

@@ -19,6 +19,7 @@ import {
   MemoryDisk,
   runSteps,
   StandInDisk,
+  StorageError,
   succeeds,
 } from "../../storage/index.ts";
 import { IN_MEMORY, planFolders } from "./folders/plan.ts";
@@ -112,7 +113,9 @@ export class SpoolStore {
       const normal = this.#normal(directory);
       if (normal === "" || this.#disks.has(normal)) continue;
       const here = wanted.filter((one) => this.#normal(one.directory) === normal);
-      this.#disks.set(normal, await this.#lockOrStandIn(normal, here.every(hasDefaultDirectory)));
+      const isImplicit = here.every(({ remote }) => remote?.options.spool === null);
+      const isDefault = here.every(hasDefaultDirectory);
+      this.#disks.set(normal, await this.#lockOrStandIn(normal, isDefault, isImplicit));
     }
   }
 
@@ -365,14 +368,19 @@ export class SpoolStore {
     this.#failed();
   }
 
-  async #lockOrStandIn(directory: string, isDefault = false): Promise<LockedDisk> {
+  async #lockOrStandIn(
+    directory: string,
+    isDefault = false,
+    isImplicit = false,
+  ): Promise<LockedDisk> {
     try {
       return await this.#openDisk(directory, isDefault);
     } catch (error) {
-      if (!isItemFault(error)) throw error;
+      if (!isItemFault(error) && !isImplicit) throw error;
       const { config } = this.#server.platform.files;
-      const disk = new StandInDisk((path) => config.join(directory, path), error);
-      this.#lockFaults.set(disk, errorOf(error));
+      const fault = isItemFault(error) ? error : new StorageError("io", errorOf(error).message);
+      const disk = new StandInDisk((path) => config.join(directory, path), fault);
+      this.#lockFaults.set(disk, errorOf(fault));
       return disk;
     }
   }

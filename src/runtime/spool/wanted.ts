@@ -68,8 +68,29 @@ export interface SpoolsOptions extends Pick<
   Options,
   "serverName" | "storeDir" | "authorization" | "accounts"
 > {
-  readonly leafnodes: Pick<Options["leafnodes"], "remotes" | "spools" | "authorization" | "urgent">;
+  readonly leafnodes: Pick<
+    Options["leafnodes"],
+    "remotes" | "spools" | "authorization" | "urgent"
+  > &
+    Partial<Pick<Options["leafnodes"], "port">>;
 }
+
+/** The spool of a site's uplink that has none. It takes only the messages of other spools. */
+export const IMPLICIT_SPOOL: SpoolOptions = {
+  subjects: [],
+  store: "file",
+  dir: null,
+  maxBytes: 2 ** 30,
+  maxMsgs: 0,
+  maxAge: 0,
+  discard: "old",
+  sync: "auto",
+  rate: 0,
+  noInterest: "keep",
+  requests: false,
+  confirm: "auto",
+  latest: [],
+};
 
 export function wantedSpools(
   all: SpoolsOptions,
@@ -83,7 +104,8 @@ export function wantedSpools(
   const wanted = new Map<unknown, WantedSpool>();
   for (const one of remotes) {
     const remote = "identity" in one ? one : { identity: remoteIdentity(one), options: one };
-    const { spool: options, account, urls, credentials, urgent } = remote.options;
+    const { spool, account, urls, credentials, urgent, hub, disabled } = remote.options;
+    const options = spool ?? (all.leafnodes.port && !hub && !disabled ? IMPLICIT_SPOOL : null);
     if (options === null || wanted.has(remote.identity)) continue;
     const peers = urls.map((url) => joinHostPort(url.host, url.port));
     // A user without a password is a token, which must not be written to the disk.

@@ -31,7 +31,7 @@ export class EngineHost implements Host, StorageHost, BusContext {
     this.scheduler = new HandlerScheduler(engine, this.port, clock);
     this.sender = new Sender(engine, this.port);
     this.congestion = new Congestion(this.port, this.scheduler, () => engine.options.maxPending);
-    this.pongs = new StreamPongs(this.port, this.scheduler);
+    this.pongs = new StreamPongs(engine, this.port, this.scheduler);
     engine.hooks.holdsLeafPong = (link, send) => this.pongs.hold(link, send);
   }
 

@@ -4,6 +4,7 @@
  * Other messages make no PONG wait, and so start no sync.
  */
 import {
+  type Engine,
   type FeaturePort,
   isOpen,
   type Link,
@@ -16,28 +17,40 @@ import type { HandlerScheduler } from "./scheduler.ts";
 interface Feeder {
   /** The streams that have got such a message since the last commit began. */
   readonly streams: Set<Capturer>;
+  /** Those whose refusal would not reach the link. */
+  readonly mute: Set<Capturer>;
   /** The PINGs that have arrived since then. */
   pings: number;
   isCommitting: boolean;
 }
 
+const RECOVERY_CHECK = 1000;
+
 export class StreamPongs {
+  readonly #engine: Engine;
   readonly #port: FeaturePort;
   readonly #scheduler: HandlerScheduler;
   readonly #feeders = new WeakMap<Link, Feeder>();
 
-  constructor(port: FeaturePort, scheduler: HandlerScheduler) {
+  constructor(engine: Engine, port: FeaturePort, scheduler: HandlerScheduler) {
+    this.#engine = engine;
     this.#port = port;
     this.#scheduler = scheduler;
   }
 
-  /** HOT PATH. The stream gets a message from a leaf link, and the link may get no answer. */
-  unanswered(link: Link, stream: Capturer, m: Message): void {
-    if (m.headerLength === 0) return;
-    const feeder = this.#feeders.get(link);
-    if (feeder?.streams.has(stream) === true || !mayBeSpooled(m)) return;
-    if (feeder !== undefined) feeder.streams.add(stream);
-    else this.#feeders.set(link, { streams: new Set([stream]), pings: 0, isCommitting: false });
+  /** HOT PATH. The stream gets a message from a leaf link. An answer must precede `safe`, but not a PONG. */
+  received(link: Link, stream: Capturer, m: Message, isAnswered: boolean): void {
+    const isWanted = link.leaf?.custody.isWanted === true;
+    if (m.headerLength === 0 || (isAnswered && !isWanted)) return;
+    let feeder = this.#feeders.get(link);
+    const isMute = isWanted && !isAnswered;
+    if (feeder?.[isMute ? "mute" : "streams"].has(stream) === true || !mayBeSpooled(m)) return;
+    if (feeder === undefined) {
+      feeder = { streams: new Set(), mute: new Set(), pings: 0, isCommitting: false };
+      this.#feeders.set(link, feeder);
+    }
+    if (isMute) feeder.mute.add(stream);
+    feeder.streams.add(stream);
   }
 
   /** Returns false if the PONG need not wait. A link must always pass an equivalent function. */
@@ -53,7 +66,9 @@ export class StreamPongs {
   /** A link has one commit at a time, so its PONGs keep their order. */
   #commit(link: Link, feeder: Feeder, send: () => void): void {
     const [streams, pings] = [[...feeder.streams], feeder.pings];
+    const mute = new Set(feeder.mute);
     feeder.streams.clear();
+    feeder.mute.clear();
     feeder.pings = 0;
     feeder.isCommitting = true;
     let left = streams.length + 1;
@@ -65,8 +80,23 @@ export class StreamPongs {
       if (feeder.pings > 0) this.#commit(link, feeder, send);
     };
     this.#scheduler.afterReceived(() => {
-      for (const stream of streams) stream.whenCommitted(committed);
+      for (const stream of streams)
+        stream.whenCommitted((hasFailed) =>
+          hasFailed && mute.has(stream) ? this.#closeAtRecovery(link, stream) : committed(),
+        );
       committed();
     });
+  }
+
+  /** Nothing more is safe on this link. Its spool sends all that is unconfirmed over the next one. */
+  #closeAtRecovery(link: Link, stream: Capturer): void {
+    const check = (): void =>
+      stream.whenCommitted((hasFailed) => {
+        if (!isOpen(link)) return;
+        if (hasFailed) timer.set(RECOVERY_CHECK);
+        else this.#engine.close(link, "Stale Connection", false);
+      });
+    const timer = this.#scheduler.timer(check);
+    timer.set(RECOVERY_CHECK);
   }
 }

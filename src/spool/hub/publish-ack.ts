@@ -12,8 +12,6 @@ const PUB_ACK = json.struct("PubAck", {
   count: json.uint64,
   error: json.nullable(API_ERROR),
 });
-/** The answer of another Frond spool that has the message on its disk. */
-export const RECEIPT = latin1Bytes('{"spooled":true}');
 const BATCH_REPORT = latin1Bytes('{"type":');
 const FLOW_ACK = latin1Bytes('{"type":"ack","seq":');
 const STREAM = latin1Bytes('{"stream":"');
@@ -34,7 +32,6 @@ const ROLLUP_FAILED = 10111;
 export function readPublishAck(bytes: Uint8Array, start: number, end: number): Answer | null {
   if (end - start > MAX_ANSWER_BYTES) return null;
   if (isUsualAck(bytes, start, end)) return "stream";
-  if (hasAt(bytes, start, end, RECEIPT)) return "hub";
   const parsed = json.readStruct(textOf(bytes.subarray(start, end)), PUB_ACK);
   if (!parsed.ok) return null;
   const { stream = "", seq = 0, duplicate = false, error } = parsed.value;

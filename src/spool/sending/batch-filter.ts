@@ -17,7 +17,8 @@ const ID = latin1Bytes("Nats-Msg-Id:");
 /** Whether a message needs no answer of its own, and has an ID but no header that a stream could refuse. */
 export function isPlain(record: SpoolRecord): boolean {
   const { bytes, payloadStart, headerLength } = record;
-  if (record.replyEnd !== 0) return false;
+  // A long batch cannot carry the mark of a repeat.
+  if (record.replyEnd !== 0 || (record.earlierAge ?? -1) >= 0) return false;
   if (headerLength === record.addedBytes) return true;
   const end = payloadStart + headerLength;
   let hasId = false;

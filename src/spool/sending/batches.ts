@@ -75,7 +75,8 @@ interface Plan {
 
 /** A batch may be repeated, so its messages must keep their IDs. */
 export function wantsBatches({ spool, hub }: SendBuffer): boolean {
-  return spool.settings.batch === true && !spool.isStopping && hub.link.keepsHeaders;
+  const { keepsHeaders, isSite } = hub.link;
+  return spool.settings.batch === true && !spool.isStopping && keepsHeaders && !isSite;
 }
 
 export class Batches {

@@ -23,7 +23,8 @@ export function markOf(record: SpoolRecord, queue: SpoolQueue, wasSent: boolean)
   // In a chain, the reply subject says what the previous spool knows about the ID.
   if (record.addedBytes === 0) {
     const { bytes, replyStart, replyEnd } = record;
-    earlier = replyEnd === 0 ? NO_SPOOL : repeatAge(bytes, replyStart, replyEnd);
+    earlier =
+      replyEnd === 0 ? (record.earlierAge ?? NO_SPOOL) : repeatAge(bytes, replyStart, replyEnd);
     if (earlier === OWN_ID || earlier === NO_SPOOL)
       return mayLookGenerated(record) ? OWN_ID_MARK : "";
   }

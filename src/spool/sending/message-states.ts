@@ -8,7 +8,6 @@ import type { StateTable } from "../../core/index.ts";
 export type MessageState =
   | "queued"
   | "skipped"
-  | "fed"
   | "held"
   | "inFlight"
   | "acknowledged"
@@ -19,7 +18,6 @@ export type MessageState =
 export const MESSAGE_EVENTS = {
   send: "The sender passes the message to the link.",
   skip: "The cursor passes a message that the peer does not want, or cannot take.",
-  feed: "The sender passes the message only to the subscribers of a site whose uplink is down.",
   rewind:
     "The peer has subscribed, or the link or a setting has changed, so the cursor moves back.",
   hold: "Another message on its subject has failed, or its stream is full again.",
@@ -27,8 +25,7 @@ export const MESSAGE_EVENTS = {
   release: "A retry was accepted, the cause of the hold has ended, or a silent link is lost.",
   uncover: "The hold ends, but the message was skipped before it began.",
   acknowledge: "A stream has stored the message.",
-  confirm:
-    "The spool removes and counts a message that a stream, a receipt or a PONG has confirmed.",
+  confirm: "The spool removes and counts a message that a stream or the peer has confirmed.",
   fail: "A stream refuses the message, or does not answer in time.",
   withdraw:
     "The flight ends without a hold, as when the link is lost or the message's batch has failed.",
@@ -42,13 +39,11 @@ export const MESSAGE_STATES: StateTable<MessageState, MessageEvent> = {
   queued: {
     send: "inFlight",
     skip: "skipped",
-    feed: "fed",
     hold: "held",
     confirm: "gone",
     remove: "gone",
   },
   skipped: { rewind: "queued", hold: "held", remove: "gone" },
-  fed: { rewind: "queued", hold: "held", confirm: "gone", remove: "gone" },
   held: {
     retry: "inFlight",
     release: "queued",
@@ -79,10 +74,6 @@ export const MESSAGE_PLACES: Readonly<
   skipped: {
     collection: "Skipped",
     meaning: "The message is behind the cursor, because the peer does not take it now.",
-  },
-  fed: {
-    collection: "HubLink.fed",
-    meaning: "Only a site's subscribers have the message. The site will ask for it again.",
   },
   held: {
     collection: "Holds",

@@ -44,5 +44,5 @@ export interface Refusal {
   readonly code?: number;
 }
 
-/** An answer: a stream has stored the message, the next server's spool has, or it is refused. */
-export type Answer = "stream" | "hub" | Refusal;
+/** An answer: a stream has stored the message, or it is refused. */
+export type Answer = "stream" | Refusal;

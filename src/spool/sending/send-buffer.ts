@@ -193,14 +193,13 @@ export class SendBuffer {
 
   /** Takes an answer. Returns false if the message is not this lane's. */
   answer(seq: number, answer: Answer, isOfRetry: boolean): boolean {
-    const { inTurn, promoted, earlier, retries, testedHolds } = this.flights;
+    const { inTurn, promoted, retries, testedHolds } = this.flights;
     if (this.#answer(inTurn, seq, answer) || this.#answer(promoted, seq, answer)) return true;
-    if (this.#answer(earlier, seq, answer)) return true;
     const isLate = !isOfRetry && typeof answer === "string" && !this.lane.holds.isEmpty;
     const hold = isLate ? this.#holdOf(seq) : undefined;
     if (hold === undefined) return this.#answer(retries, seq, answer);
-    // A receipt does not outweigh a stream's refusal.
-    if (answer === "hub" && !isUnanswered(hold.cause.refusal)) return true;
+    // A site's stream does not outweigh the refusal of its spool.
+    if (this.hub.link.isSite && !isUnanswered(hold.cause.refusal)) return true;
     // The first transmission was only slow. That says nothing about the messages behind it.
     testedHolds.delete(seq);
     if (!this.#answer(retries, seq, answer)) this.#confirm(seq, answer === "stream");
@@ -208,10 +207,6 @@ export class SendBuffer {
     this.schedules.postpone(hold.cause);
     if (seq >= hold.last) this.release(hold);
     return true;
-  }
-
-  confirmFed(seq: number): void {
-    this.#confirm(seq, true);
   }
 
   /** Removes what the peer has confirmed, and holds what has timed out. Returns when the next timeout is due. */
@@ -223,7 +218,7 @@ export class SendBuffer {
       if (queue.isEmpty) continue;
       const { first } = queue;
       this.#complete(queue);
-      if (queue.first === first && queue.isOverdue(now, link)) {
+      if (queue.first === first && queue.isOverdue(now)) {
         this.#timeOut(queue);
         this.#complete(queue);
       }
@@ -265,17 +260,11 @@ export class SendBuffer {
     if (row === NO_ROW) return false;
     const state = queue.state(row);
     // A batch is confirmed by counting its rows, so a late answer must not take one out.
-    if (state === ACKNOWLEDGED || state === BY_BATCH) return true;
-    if (typeof answer !== "string") this.#fail(queue, row, answer);
-    else if (
-      answer === "stream" &&
-      this.hub.link.isUplinkDown &&
-      queue.removal(row) === undefined
-    ) {
-      // The rows before it wait for the whole outage, and it must not take their room in the spool.
-      queue.withdraw(row);
-      this.#confirm(seq, true);
-    } else queue.acknowledge(row, answer);
+    if (state === BY_BATCH) return true;
+    const { isSite } = this.hub.link;
+    if (typeof answer !== "string") {
+      if (state !== ACKNOWLEDGED || isSite) this.#fail(queue, row, answer);
+    } else if (state !== ACKNOWLEDGED) queue.acknowledge(row, isSite);
     return true;
   }
 

@@ -133,10 +133,9 @@ for (const more of ["", 'latest: ["t.>"]', "requests: true"]) {
     }
     site.line.isOn = true;
     await site.drain(MINUTE);
-    const { msgs, refused, confirmed } = machine.spool();
+    const { msgs, refused } = machine.spool();
     const stored = (await site.stored()) + site.spool.replaced;
     deepEqual([stored >= 100, display.repeats, msgs, refused], [true, 0, 0, 0]);
-    ok((confirmed?.stream ?? 0) >= 3, "the stream confirms while the uplink works");
     ok(
       answers.messages.every(({ body }) => body.includes("stream")),
       "a publisher gets no receipt",

@@ -44,10 +44,7 @@ export class PlainLink implements HubLink {
   isNatsServer = false;
   hasJetStream = false;
   isClustered = false;
-  uplink: HubLink["uplink"] = "";
-  readonly isUplinkDown = false;
-  readonly joiningSince = -Infinity;
-  fed: HubLink["fed"] = null;
+  isSite = false;
   hasInbox = false;
   interestKey = 0;
   pace = 1000;

@@ -73,7 +73,6 @@ class History {
     this.hub.streamSubject = seed % 3 === 0 ? "" : confirm === "stream" ? "t.>" : "t.s.*";
     this.hub.hasJetStream = !this.isSimple;
     this.hub.isCrowded = seed % 23 < 8;
-    this.hub.isSite = seed % 29 < 8;
     this.hub.drops = (message) => message.batch !== undefined && this.below(100) === 0;
     this.hub.onArrival = (message) => this.receive(message);
     if (this.isSimple) this.hub.subscribe("t.>");
@@ -176,11 +175,8 @@ class History {
     if (this.hub.line === null) this.hub.connect(1 + this.below(20));
   }
 
-  /** A site may lose its uplink first. It asks for the fed messages again as a new link would. */
   loseLink(): void {
-    const { isSite, line } = this.hub;
-    if (isSite && line?.fed === null) line.fed = new Set<number>();
-    else this.hub.cut();
+    this.hub.cut();
   }
 
   hubFault(): void {
@@ -273,7 +269,6 @@ class History {
     if (h.settings.prefix === null) h.reload({ prefix: "t" });
     hub.refuse = () => null;
     hub.setLeader(true);
-    if (hub.line !== null && hub.line.fed !== null) hub.cut();
     this.connect();
     for (const subject of SUBJECTS) hub.subscribe(subject);
     for (let round = 0; round < 600 && h.spool.queue.count > 0; round++) hub.run(100);

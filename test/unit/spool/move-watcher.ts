@@ -17,7 +17,7 @@ import { SendBuffer } from "../../../src/spool/sending/send-buffer.ts";
 const RELEASES: MessageEvent[] = ["release", "uncover", "rewind"];
 const OUTCOMES: MessageEvent[] = ["confirm", "fail", "hold", "withdraw", ...RELEASES];
 /** The spool's limits and the cursor's advance need no method of the buffer. */
-const AT_ANY_TIME: MessageEvent[] = ["remove", "skip", "feed"];
+const AT_ANY_TIME: MessageEvent[] = ["remove", "skip"];
 
 /** The events that each method may cause, and for some the only message that they move. */
 const METHODS: [object, string, MessageEvent[], ((argument: never) => number)?][] = [

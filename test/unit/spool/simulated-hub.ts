@@ -48,8 +48,6 @@ export class SimulatedHub {
   hasJetStream = true;
   hasInbox = true;
   isClustered = true;
-  /** The other end is a site with an uplink, so the cursor may move back while messages are in flight. */
-  isSite = false;
   domain: string | undefined;
   noAck = false;
   maxMessageSize = -1;
@@ -245,7 +243,6 @@ class Line extends PlainLink implements Peer {
     this.#interest = server.interest as Latin1[];
     this.hasInbox = server.hasInbox;
     this.isClustered = server.isClustered;
-    this.uplink = server.isSite ? "queue" : "";
     this.hasJetStream = server.hasJetStream;
     this.apiPrefix = server.hasJetStream ? "$JS.API." : "";
     this.hub = server.h.spool.connect(this, () => this);

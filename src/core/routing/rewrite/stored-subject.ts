@@ -25,6 +25,7 @@ export interface StoredNames {
 
 /** HOT PATH. Delivers a message from another server, after announcing pending interest. */
 export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
+  if (m.replyEnd !== 0 && engine.hooks.refuses?.(link, m) === true) return;
   engine.hooks.fromPeer?.(link, m);
   if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR) {
     engine.output.announcer.announceNow();

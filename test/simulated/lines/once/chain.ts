@@ -197,7 +197,7 @@ export class Chain {
     const subjects = (name === "site" ? this.#options.siteSubjects : null) ?? ["t.>", "u.>"];
     const block = `spool { subjects: ${JSON.stringify(subjects)}, dir: ${dir}\n${spool}\n}`;
     const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : siteRemote} }`;
-    const more = name === "site" ? (this.#options.siteFile ?? "") : "";
+    const more = name === "site" ? `store_dir: ${dir}\n${this.#options.siteFile ?? ""}` : "";
     return `${more}\nserver_name: ${name}, leafnodes { ${name === "site" ? port : ""}\nremotes: [${remote}] }`;
   }
 }

@@ -59,7 +59,7 @@ test("a subject without a stream leaves the spool when the site's hub has read i
   await run(5 * SECOND);
   chain.publish(1000, ["u.a"]);
   await run(3 * SECOND);
-  ok(seen.count > 0 && seen.count + (chain.spoolOf("device")?.queue.count ?? 0) >= 1000);
+  ok(seen.count > 0 && seen.count + (chain.spoolOf("site")?.queue.count ?? 0) >= 1000);
   await chain.crash("site", SECOND);
   await chain.drain();
   equal(seen.count, 1000);
@@ -203,7 +203,6 @@ for (const subject of ["u.a", "t.a"])
     }
     chain.wan.resumeHub();
     await chain.drain();
-    ok((chain.servers.get("site")?.remotes.all[0]?.dropped ?? 0) > 0);
     equal(seen.count, 4000);
     ok(seen.repeats < 8000, `${seen.repeats} repeats`);
   });

@@ -54,7 +54,8 @@ for (const [name, options] of Object.entries(CASES))
     for (const count of [1, 3000, 20]) {
       chain.publish(count);
       await run(100);
-      ok(await runUntil(() => chain.spoolOf("device")?.queue.count === 0, MINUTE));
+      const spools = [chain.spoolOf("device"), chain.spoolOf("site")];
+      ok(await runUntil(() => spools.every((one) => !one?.queue.count), MINUTE));
       await chain.restart("hub", SECOND, synced.copy);
       equal(await messagesOf(chain), chain.published);
       await run(MINUTE);
