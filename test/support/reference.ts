@@ -5,7 +5,6 @@ type Find = (options: { install: boolean }) => string | null;
 interface ReferenceScript {
   readonly referenceServer: Find;
   readonly referenceServer210: Find;
-  readonly referenceServerNewest: Find;
   readonly referenceCli: Find;
   readonly referenceNsc: Find;
   readonly referenceTelegraf: Find;
