@@ -118,11 +118,11 @@ class InProcessTransport implements Transport, MemoryWireHandler {
   #chunks: Uint8Array[] = [];
   #unread = 0;
   #wake: (() => void) | null = null;
+  /** The server has closed the wire, but the client may not have read all of its output. */
+  #isWireClosed = false;
+  #hasReaderLeft = false;
   #ended = false;
-  #resolveClosed: (error: undefined | Error) => void = () => {};
-  readonly #closed = new Promise<void | Error>((resolve) => {
-    this.#resolveClosed = resolve;
-  });
+  readonly #closed = Promise.withResolvers<void | Error>();
 
   constructor(server: InProcessConnector) {
     this.#server = server;
@@ -161,25 +161,38 @@ class InProcessTransport implements Transport, MemoryWireHandler {
 
   closed(error?: Error | null): Promise<void | Error>;
   closed(error: Error | null = null): Promise<void | Error> {
-    if (arguments.length > 0) this.#end(error);
-    return this.#closed;
+    if (arguments.length > 0) this.#wireClosed(error);
+    return this.#closed.promise;
+  }
+
+  /** The client hears of the close after the unread bytes, because an `-ERR` among them names the cause. */
+  #wireClosed(error: Error | null): void {
+    if (error !== null && !this.#ended) this.closeError = error;
+    this.#isWireClosed = true;
+    if (this.#hasReaderLeft) this.#end(null);
+    else this.#wake?.();
   }
 
   async *[Symbol.asyncIterator](): AsyncIterableIterator<Uint8Array> {
-    for (;;) {
-      const chunk = this.#chunks.shift();
-      if (chunk !== undefined) {
-        const wasFull = this.#unread > MAX_UNREAD;
-        this.#unread -= chunk.length;
-        if (wasFull && this.#unread <= MAX_UNREAD) this.#wire?.resume();
-        yield chunk;
-        continue;
+    try {
+      for (;;) {
+        const chunk = this.#chunks.shift();
+        if (chunk !== undefined) {
+          const wasFull = this.#unread > MAX_UNREAD;
+          this.#unread -= chunk.length;
+          if (wasFull && this.#unread <= MAX_UNREAD) this.#wire?.resume();
+          yield chunk;
+          continue;
+        }
+        if (this.#ended || this.#isWireClosed) return;
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+        this.#wake = null;
       }
-      if (this.#ended) return;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      this.#wake = null;
+    } finally {
+      this.#hasReaderLeft = true;
+      if (this.#isWireClosed) this.#end(null);
     }
   }
 
@@ -211,6 +224,6 @@ class InProcessTransport implements Transport, MemoryWireHandler {
     this.#ended = true;
     if (error !== null) this.closeError = error;
     this.#wake?.();
-    this.#resolveClosed(error ?? undefined);
+    this.#closed.resolve(this.closeError);
   }
 }
