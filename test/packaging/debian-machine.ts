@@ -67,8 +67,8 @@ export class DebianMachine {
   }
 
   async setFreeSpace(megabytes: number): Promise<void> {
-    const { blocks, bfree, bsize } = statfsSync(this.root);
-    const size = (blocks - bfree) * bsize + megabytes * 1e6;
+    const { blocks, bfree, frsize } = statfsSync(this.root);
+    const size = (blocks - bfree) * frsize + megabytes * 1e6;
     await exec("mount", ["--options", `remount,size=${size}`, this.root]);
   }
 

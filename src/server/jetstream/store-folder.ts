@@ -1,5 +1,4 @@
 /** Opens the storage of a server on Node: a locked folder, or memory alone. */
-import { statfsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Options } from "../../config/index.ts";
 import { DEFAULT_SYNC_INTERVAL } from "../../config/jetstream-options.ts";
@@ -10,7 +9,13 @@ import {
   type StreamStorage,
 } from "../../jetstream/index.ts";
 import { type Completion, type Disk, readOnly, type StorageHost } from "../../storage/index.ts";
-import { NodeDisk, nodeEncryption, nodeHost, openNodeDisk } from "../../storage/node/index.ts";
+import {
+  diskSpace,
+  NodeDisk,
+  nodeEncryption,
+  nodeHost,
+  openNodeDisk,
+} from "../../storage/node/index.ts";
 import { performanceNow } from "../../transports/timers.ts";
 import type { Capacity } from "./settings.ts";
 import type { DefaultStore } from "./slot.ts";
@@ -101,9 +106,8 @@ function storageMeter(disk: NodeDisk): () => number {
 }
 
 function spaceAt(path: string): { free: number; size: number } {
-  const stats = querySystem(() => statfsSync(path), null);
-  if (stats === null || stats.blocks === 0) return { free: Infinity, size: Infinity };
-  return { free: stats.bavail * stats.bsize, size: stats.blocks * stats.bsize };
+  const space = querySystem(() => diskSpace(path), null);
+  return space === null || space.size === 0 ? { free: Infinity, size: Infinity } : space;
 }
 
 /** Null if nothing is written to disk. */
