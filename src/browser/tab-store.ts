@@ -38,7 +38,7 @@ export class TabStore {
   #startedAt: Millis = Infinity;
   #started: Promise<void> | null = null;
   /** Ends the wait of `start`, which must not depend on the hub or on free storage. */
-  #stalled = (): void => {};
+  readonly #stalled = Promise.withResolvers<void>();
 
   constructor(node: TabHost, directory: string) {
     this.#node = node;
@@ -93,9 +93,8 @@ export class TabStore {
     signal.addEventListener("abort", () => channel.close());
     channel.addEventListener("message", () => void this.collect());
     channel.postMessage("opened");
-    const stalled = new Promise<void>((resolve) => (this.#stalled = resolve));
     const taken = (await this.#others()).map((name) => this.#watch(name, { ifAvailable: true }));
-    await Promise.race([Promise.all(taken), stalled]);
+    await Promise.race([Promise.all(taken), this.#stalled.promise]);
     this.#startedAt = now();
   }
 
@@ -196,7 +195,7 @@ export class TabStore {
   }
 
   #pause(): Promise<void> {
-    this.#stalled();
+    this.#stalled.resolve();
     return new Promise((resolve) => this.#host.after(RETRY_INTERVAL, resolve));
   }
 }

@@ -54,7 +54,7 @@ class WebSocketWire implements Wire {
   readonly #poll = new Timer(() => this.#checkDrained());
   readonly #unread: Uint8Array[] = [];
   readonly #closed: Promise<void>;
-  #reportClosed: (error: Error | null) => void = () => {};
+  readonly #ended = Promise.withResolvers<Error | null>();
   #unreadBytes = 0;
   #sentBytes = 0;
   #isPaused = true;
@@ -68,9 +68,7 @@ class WebSocketWire implements Wire {
     this.remotePort = url.port;
     // Browsers do not reveal the version or the cipher.
     this.tls = url.scheme === "wss" ? { version: "", cipher: "", peerCertificates: [] } : null;
-    this.#closed = new Promise<Error | null>((resolve) => (this.#reportClosed = resolve)).then(
-      (error) => this.handler.closed(error),
-    );
+    this.#closed = this.#ended.promise.then((error) => this.handler.closed(error));
     socket.binaryType = "arraybuffer";
     socket.addEventListener("message", ({ data }: MessageEvent<ArrayBuffer | string>) => {
       this.#received(
@@ -170,6 +168,6 @@ class WebSocketWire implements Wire {
     this.#unread.length = 0;
     this.#poll.cancel();
     this.#socket.close();
-    this.#reportClosed(error);
+    this.#ended.resolve(error);
   }
 }

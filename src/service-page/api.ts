@@ -50,7 +50,6 @@ export const OPERATOR_URL = new URL("jwt/v1/operator", location.href).href;
 
 export async function operatorName(): Promise<string> {
   const [, claims = ""] = (await (await fetch(OPERATOR_URL)).text()).split(".");
-  const binary = atob(claims.replaceAll("-", "+").replaceAll("_", "/"));
-  const text = new TextDecoder().decode(Uint8Array.from(binary, (c) => c.charCodeAt(0)));
+  const text = new TextDecoder().decode(Uint8Array.fromBase64(claims, { alphabet: "base64url" }));
   return (JSON.parse(text) as { name: string }).name;
 }

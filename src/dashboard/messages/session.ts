@@ -72,7 +72,7 @@ function proofOf(keyFile: string, nonce: string): Partial<Login> | null {
   const encoder = new TextEncoder();
   try {
     const key = fromSeed(encoder.encode(/\bSU[A-Z2-7]{56}\b/.exec(keyFile)?.[0]));
-    const sig = btoa(String.fromCodePoint(...key.sign(encoder.encode(nonce))));
+    const sig = key.sign(encoder.encode(nonce)).toBase64();
     const jwt = /\beyJ[\w-]+\.[\w-]+\.[\w-]+/.exec(keyFile)?.[0];
     return jwt === undefined ? { nkey: key.getPublicKey(), sig } : { jwt, sig };
   } catch {

@@ -292,7 +292,7 @@ function* getMessage(call: ApiCall): Work<JsonObject> {
   const header = request.no_hdr ? null : view.header();
   const payload = view.payload();
   // Base64 needs no escapes, so the JSON encoder need not read it.
-  const encoded = (bytes: Uint8Array): RawJson => new RawJson(`"${call.js.host.base64(bytes)}"`);
+  const encoded = (bytes: Uint8Array): RawJson => new RawJson(`"${bytes.toBase64()}"`);
   return {
     message: {
       subject: latin1ToUtf8(view.subject()),

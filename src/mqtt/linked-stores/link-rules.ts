@@ -10,7 +10,6 @@ import {
   type Account,
   accountHash,
   collide,
-  encodeBase64,
   goQuote,
   latin1,
   type Latin1,
@@ -163,7 +162,7 @@ export class LinkRules {
     const head = sha256(latin1Bytes(`${subject} ${header.replace(UNPROVEN_LINE, "")}`));
     // The input has a fixed length, so the hash cannot be extended.
     const hash = sha256(Uint8Array.of(...this.#key, ...head, ...sha256(payload)));
-    return encodeBase64(hash.subarray(0, PROOF_BYTES));
+    return hash.subarray(0, PROOF_BYTES).toBase64();
   }
 
   /** The hub may change the permissions of a live link. */

@@ -16,19 +16,18 @@ export class AnswerDeadlines {
   async watch<T>(answer: Promise<T>, timeout: number, late: (at: number) => Error): Promise<T> {
     const request = ++this.#requests;
     let timer: NodeJS.Timeout | undefined;
-    const expiry = new Promise<never>((_, reject) => {
-      const check = (): void => {
-        const at = this.#answers.findLast((one) => one.request < request)?.at ?? -Infinity;
-        const left = at + timeout - performance.now();
-        if (left > 0) wait(left);
-        else reject(late(at));
-      };
-      // This process may have been the busy one, so a second timer lets it read its input first.
-      const wait = (time: number): void => {
-        timer = setTimeout(() => (timer = setTimeout(check, 1)), time);
-      };
-      wait(timeout);
-    });
+    const { promise: expiry, reject } = Promise.withResolvers<never>();
+    const check = (): void => {
+      const at = this.#answers.findLast((one) => one.request < request)?.at ?? -Infinity;
+      const left = at + timeout - performance.now();
+      if (left > 0) wait(left);
+      else reject(late(at));
+    };
+    // This process may have been the busy one, so a second timer lets it read its input first.
+    const wait = (time: number): void => {
+      timer = setTimeout(() => (timer = setTimeout(check, 1)), time);
+    };
+    wait(timeout);
     this.#open++;
     try {
       const result = await Promise.race([answer, expiry]);

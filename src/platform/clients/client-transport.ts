@@ -11,7 +11,6 @@ import { connect as connectTls, type ConnectionOptions as NodeTlsOptions } from 
 import {
   checkOptions,
   type ConnectionOptions,
-  deferred,
   errors,
   type NatsConnection,
   NatsConnectionImpl,
@@ -81,7 +80,7 @@ class TcpTransport implements Transport {
   isClosed = false;
   closeError?: Error;
   readonly #verification: Verification;
-  readonly #closed = deferred<void | Error>();
+  readonly #closed = Promise.withResolvers<void | Error>();
   #socket = new Socket();
   #isConnected = false;
   #chunks: Buffer[] = [];
@@ -189,7 +188,7 @@ class TcpTransport implements Transport {
   }
 
   closed(): Promise<void | Error> {
-    return this.#closed;
+    return this.#closed.promise;
   }
 
   /** Reports the close only for an established connection. Otherwise the client would redial. */

@@ -116,7 +116,7 @@ const MAX_PUBLIC_KEYS = 1024;
 
 /** Read as a JWK, which costs an eighth of reading DER. */
 function publicKeyObject(key: Uint8Array): KeyObject {
-  const x = Buffer.from(key.buffer, key.byteOffset, key.length).toString("base64url");
+  const x = key.toBase64({ alphabet: "base64url", omitPadding: true });
   const known = publicKeys.get(x);
   if (known !== undefined) return known;
   const made = createPublicKey({ key: { kty: "OKP", crv: "Ed25519", x }, format: "jwk" });

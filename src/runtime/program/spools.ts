@@ -54,8 +54,8 @@ export async function spoolsDrained(
 ): Promise<void> {
   signal?.throwIfAborted();
   server.checkRunning();
-  let abort = (): void => {};
-  const aborted = new Promise<never>((_, reject) => (abort = () => reject(signal?.reason)));
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  const abort = (): void => reject(signal?.reason);
   signal?.addEventListener("abort", abort);
   await Promise.race([aborted, server.spools.settled.then(flush)]).finally(() =>
     signal?.removeEventListener("abort", abort),

@@ -23,10 +23,8 @@ export async function fetchSecrets(
 ): Promise<Secrets> {
   const secrets: Secrets = {};
   for (const [name, fetchOne] of Object.entries(functions)) {
-    let giveUp = (): void => {};
-    const timeout = new Promise<never>((_, reject) => {
-      giveUp = () => reject(new Error(`no result after ${SECRET_TIMEOUT / 1000}s`));
-    });
+    const { promise: timeout, reject } = Promise.withResolvers<never>();
+    const giveUp = (): void => reject(new Error(`no result after ${SECRET_TIMEOUT / 1000}s`));
     const timer = new Timer(giveUp, { clock }).after(SECRET_TIMEOUT);
     signal.addEventListener("abort", giveUp);
     try {

@@ -81,7 +81,7 @@ function shadowFault({ origin, path }: Managed): string | undefined {
 /** Why `next`, which `key` has signed, may not replace the running configuration. */
 export function optionsFault(running: Managed, next: Managed, key: string): string | undefined {
   const [before, after] = [fixedValues(running), fixedValues(next)];
-  const names = new Set([...before.keys(), ...after.keys()]);
+  const names = new Set(before.keys()).union(after);
   const changed = [...names].filter((name) => !same(before.get(name), after.get(name)));
   if (changed.length > 0) return `a change may not alter ${changed.join(", ")}`;
   const { remote, options } = next;

@@ -62,10 +62,6 @@ export class EngineHost implements Host, StorageHost, BusContext {
     return this.engine.world.random();
   }
 
-  base64(bytes: Uint8Array): string {
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
-  }
-
   randomBytes(length: number): Uint8Array {
     return this.engine.world.randomBytes(length);
   }

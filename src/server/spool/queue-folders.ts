@@ -61,7 +61,7 @@ export class QueueFolders {
       .flatMap(({ options }) => this.#directory(options.fleet) || [])
       .map(absolutePath);
     const known = ownership.earlierDirectories("fleet");
-    for (const directory of new Set([...this.#used, ...known.keys()])) {
+    for (const directory of this.#used.union(known)) {
       const from = join(directory, folderName(name));
       if (inUse.includes(directory) || !existsSync(from)) continue;
       // Frond 0.3 recorded no owner.

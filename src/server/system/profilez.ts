@@ -1,5 +1,5 @@
 /** Answers `PROFILEZ`. Of Go's profiles, `cpu`, `heap` and `allocs` have an equivalent in V8. */
-import { formatDuration, latin1, messageOf, type Millis, quoteText } from "../../core/index.ts";
+import { formatDuration, messageOf, type Millis, quoteText } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import type { Members } from "./request.ts";
 
@@ -33,7 +33,7 @@ export async function profilez(request: Members, profiler: Profiler): Promise<Js
     return failure(`Duration ${formatDuration(asked)} should be between 0s and 15s`);
   try {
     const bytes = await profiler.profile(known, isValid ? asked : MEMORY_DURATION);
-    return { profile: btoa(latin1(bytes, 0, bytes.length)), error: "" };
+    return { profile: bytes.toBase64(), error: "" };
   } catch (error) {
     const start = known === "cpu" ? "Failed to start CPU profile" : `${subject} error`;
     return failure(`${start}: ${messageOf(error)}`);

@@ -23,7 +23,7 @@ export async function askHook(
       method: "POST",
       headers: {
         "content-type": "application/json",
-        ...(login !== ":" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
+        ...(login !== ":" && { authorization: `Basic ${Buffer.from(login).toBase64()}` }),
       },
       body: JSON.stringify(change),
       signal: AbortSignal.timeout(TIMEOUT),

@@ -287,7 +287,6 @@ export class Harness {
       now: () => clock.now,
       date: () => wallTime(this.date),
       random: () => clock.random(),
-      base64: (bytes) => Buffer.from(bytes).toString("base64"),
       randomBytes: (length) => Uint8Array.from({ length }, () => clock.random() * 256),
       log: (level, text) => clock.log(level, text),
       defer: (task) => clock.defer(task),

@@ -109,15 +109,11 @@ export function patternOf(text: string): string {
     .split(/(\{word\}|\{any\}|\{\.\.\.\}|\{\{ .+? \}\})/)
     .map((part) => {
       const has = /^\{\{ (.+) \}\}$/.exec(part)?.[1];
-      if (has === undefined) return PLACES.get(part) ?? quote(unescape(part));
-      const wanted = has.split(" & ").map((one) => `(?=[^\\r\\n]*${quote(unescape(one))})`);
+      if (has === undefined) return PLACES.get(part) ?? RegExp.escape(unescape(part));
+      const wanted = has.split(" & ").map((one) => `(?=[^\\r\\n]*${RegExp.escape(unescape(one))})`);
       return `${wanted.join("")}\\{[^\\r\\n]*\\}`;
     })
     .join("");
-}
-
-function quote(text: string): string {
-  return text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
 
 export function needsInfoSkipped(script: WireScript, party: Party): boolean {

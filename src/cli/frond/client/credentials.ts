@@ -62,7 +62,7 @@ export function embedCredentials(settings: ContextSettings): void {
   for (const key of ["creds", "nkey", "user_jwt", "user_seed"] as const) {
     const value = settings[key];
     if (value === "" || (scheme(value) !== "" && scheme(value) !== "file")) continue;
-    settings[key] = `data:;base64,${Buffer.from(secret(value)).toString("base64")}`;
+    settings[key] = `data:;base64,${Buffer.from(secret(value)).toBase64()}`;
   }
 }
 

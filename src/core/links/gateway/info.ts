@@ -1,6 +1,5 @@
 /** The INFO and CONNECT lines of gateways. */
 import { utf8Bytes } from "../../bytes/ascii.ts";
-import { encodeBase64 } from "../../bytes/base64.ts";
 import type { GatewaySpec, KnownCluster } from "../../contract/gateway-spec.ts";
 import type { Link } from "../../model/link/link.ts";
 import { INFO, parseFields, ROUTE_CONNECT } from "../../protocol/connect.ts";
@@ -91,7 +90,7 @@ export function sendListMark(
   sendInfo(engine, link, {
     gateway: engine.options.gateway?.name,
     gateway_cmd: command,
-    gateway_cmd_payload: encodeBase64(utf8Bytes(account)),
+    gateway_cmd_payload: utf8Bytes(account).toBase64(),
   });
 }
 

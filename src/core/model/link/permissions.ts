@@ -68,12 +68,7 @@ class Denial {
     const known = (this.#known ??= new Map<DeniedQueue, boolean>());
     if (!known.has(one)) {
       const ours = (this.#subjects ??= new Set(this.#rules.map(({ subject }) => subject)));
-      const [few, many] =
-        ours.size < one.subjects.size ? [ours, one.subjects] : [one.subjects, ours];
-      known.set(
-        one,
-        [...few].some((subject) => many.has(subject)),
-      );
+      known.set(one, !ours.isDisjointFrom(one.subjects));
     }
     return known.get(one) === true;
   }

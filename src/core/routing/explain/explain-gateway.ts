@@ -49,7 +49,7 @@ function* explainOut(account: Account, subject: Latin1, link: Link, name: string
       : `has no subscriber for ${goQuote(subject)}`;
     return stopped("no-interest", `cluster ${quoteText(name)} ${what}`);
   }
-  const open = new Set([...groups].filter((group) => !served.has(group)));
+  const open = groups.difference(served);
   if (open.size > 0)
     return crosses(
       `for queue group ${listed(open, goQuote)}, if this is the nearest cluster with a member`,

@@ -80,8 +80,7 @@ class Rows {
     const [, device = "", ...tokens] = message.subject.split(".");
     const start = `${new Date(time).toISOString()},${cell(device)},${cell(tokens.join("."))}`;
     const source = stamp === undefined || isUncertain ? "hub" : "device";
-    if (payload === null)
-      yield `${start},base64,${cell(Buffer.from(message.data).toString("base64"))},${source}\n`;
+    if (payload === null) yield `${start},base64,${cell(message.data.toBase64())},${source}\n`;
     else
       for (const [field, value] of valuesOf(payload, timeKey))
         yield `${start},${cell(field)},${cell(value)},${source}\n`;

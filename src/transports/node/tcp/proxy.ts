@@ -105,7 +105,7 @@ async function openTunnel(
   const target = joinHostPort(options.targetHost, options.targetPort);
   const lines = [`CONNECT ${target} HTTP/1.1`, `Host: ${target}`, "User-Agent: Go-http-client/1.1"];
   if (options.username !== "") {
-    const credentials = Buffer.from(`${options.username}:${options.password}`).toString("base64");
+    const credentials = Buffer.from(`${options.username}:${options.password}`).toBase64();
     lines.push(`Proxy-Authorization: Basic ${credentials}`);
   }
   wire.write(Buffer.from(`${lines.join("\r\n")}\r\n\r\n`));

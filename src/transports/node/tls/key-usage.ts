@@ -16,7 +16,7 @@ export function trustAnchor(certificate: X509Certificate): string {
   if (RUNTIME !== "Node") return certificate.toString();
   const extendedUsage = certificate.keyUsage as readonly string[] | undefined;
   if (extendedUsage?.includes(ANY_EXTENDED_USAGE) === false) return certificate.toString();
-  const body = Buffer.concat([certificate.raw, TRUST_FOR_TLS]).toString("base64");
+  const body = Buffer.concat([certificate.raw, TRUST_FOR_TLS]).toBase64();
   const lines = body.replaceAll(/.{1,64}/g, "$&\n");
   return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
 }

@@ -30,7 +30,7 @@ export async function dialWebSocket(
   options: WebSocketDialOptions,
 ): Promise<WebSocketWire> {
   try {
-    const key = randomBytes(16).toString("base64");
+    const key = randomBytes(16).toBase64();
     wire.write(Buffer.from(requestText(options, key), "latin1"));
     const response = await readResponse(wire, options.timeoutMs);
     if (response === "timeout") throw withCause(new Error("i/o timeout"), "timeout");

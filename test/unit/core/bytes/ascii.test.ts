@@ -12,7 +12,6 @@ import {
 import {
   decodeBase64Url,
   decodeSignature,
-  encodeBase64,
   encodeBase64Url,
 } from "../../../../src/core/bytes/base64.ts";
 import { slowTest } from "../../../support/slow.ts";
@@ -48,7 +47,7 @@ test("bytes become the same text as through latin1, except for the number of U+F
 test("base64 equals Node's in both forms, and malformed text has no bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 600, size: "max" }), (bytes) => {
-      const [standard, url] = [encodeBase64(bytes), encodeBase64Url(bytes)];
+      const [standard, url] = [bytes.toBase64(), encodeBase64Url(bytes)];
       assert.equal(standard, Buffer.from(bytes).toString("base64"));
       assert.equal(url, Buffer.from(bytes).toString("base64url"));
       for (const read of [decodeSignature(standard), decodeSignature(url), decodeBase64Url(url)])

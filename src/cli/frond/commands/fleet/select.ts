@@ -84,7 +84,7 @@ export function mergeReports(reports: readonly FleetzReport[]): FleetzReport {
     offline: devices.length - online,
     transient: reports.reduce((sum, { transient }) => sum + transient, 0),
     devices,
-    missing_members: [...missing].filter((name) => !answered.has(name)),
+    missing_members: [...missing.difference(answered)],
   };
 }
 

@@ -92,7 +92,7 @@ const textOf = ({ payload }: SpooledMessage): string => Buffer.from(payload).toS
 
 function messageJson({ peer, message }: { peer: string; message: SpooledMessage }): object {
   const { seq, subject, reply, header, payload } = message;
-  const data = Buffer.from(payload).toString("base64");
+  const data = payload.toBase64();
   return { peer, seq, subject, reply, age: age(message.age), header, text: textOf(message), data };
 }
 

@@ -93,7 +93,7 @@ function messageJson(message: Msg, data: Uint8Array): string {
       Subject: message.subject,
       Reply: message.reply ?? "",
       Header: message.headers === undefined ? null : header,
-      Data: Buffer.from(data).toString("base64"),
+      Data: data.toBase64(),
       Sub: null,
     },
     0,

@@ -12,7 +12,10 @@ export const ignoreOption = (flag: string): Option =>
 function expressionOf(pattern: string): RegExp {
   const tokens = pattern.split(".").map((token) => {
     if (token === "*" || token === ">") return token === "*" ? "[^.]+" : ".+";
-    return token.replaceAll(/[$()+?[\\\]^{|}]/g, "\\$&").replaceAll(/\*+/g, ".*");
+    return token
+      .split(/\*+/)
+      .map((part) => RegExp.escape(part))
+      .join(".*");
   });
   return new RegExp(`^(?:telemetry\\.[^.]+\\.)?${tokens.join("\\.")}$`, "s");
 }

@@ -54,13 +54,11 @@ export async function interruptible(
   advice: () => string,
   work: () => Promise<void>,
 ): Promise<void> {
-  let stop!: (signal: NodeJS.Signals) => void;
-  const stopped = new Promise<never>((_, reject) => {
-    stop = (signal) => {
-      if (process.stderr.isTTY) note("");
-      reject(new CliError(`interrupted. ${advice()}`, 128 + constants.signals[signal]));
-    };
-  });
+  const { promise: stopped, reject } = Promise.withResolvers<never>();
+  const stop = (signal: NodeJS.Signals): void => {
+    if (process.stderr.isTTY) note("");
+    reject(new CliError(`interrupted. ${advice()}`, 128 + constants.signals[signal]));
+  };
   for (const signal of SIGNALS) process.once(signal, stop);
   try {
     await Promise.race([work(), stopped]);
@@ -223,9 +221,7 @@ function printAnswer(row: RequestRow): void {
 export function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
   if (json === true) {
     const plain = rows.map(({ data, ...row }) =>
-      data === undefined || isUtf8(data)
-        ? row
-        : { ...row, answer_base64: Buffer.from(data).toString("base64") },
+      data === undefined || isUtf8(data) ? row : { ...row, answer_base64: data.toBase64() },
     );
     return outLine(safeJson(plain, 2));
   }
