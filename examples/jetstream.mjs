@@ -8,9 +8,13 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import { startServer } from "frond";
 
-const hub = await startServer({ jetstream: { domain: "hub" }, leafnodes: { port: -1 } });
-// Add `storeDir` to keep the site's streams on disk.
-const site = await startServer({ jetstream: { domain: "site" } });
+// Real servers set `storeDir` instead of `streamsInMemory`, so that their streams survive a restart.
+const hub = await startServer({
+  streamsInMemory: true,
+  jetstream: { domain: "hub" },
+  leafnodes: { port: -1 },
+});
+const site = await startServer({ streamsInMemory: true, jetstream: { domain: "site" } });
 const [atHub, atSite] = [await hub.connect(), await site.connect()];
 
 // The outbox keeps each order until the hub has stored it.

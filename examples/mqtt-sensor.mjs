@@ -10,6 +10,8 @@ import { connectAsync } from "mqtt";
 const hub = await startServer({ leafnodes: { host: "127.0.0.1", port: -1 } });
 const leaf = await startServer({
   mqtt: { host: "127.0.0.1", port: -1 },
+  // With `storeDir` instead, sessions and retained messages survive a restart.
+  streamsInMemory: true,
   leafnodes: {
     // Without `store: "memory"`, the spool is on disk and also survives a restart.
     remotes: [{ url: hub.leafUrl, spool: { subjects: ["sensors.>"], store: "memory" } }],

@@ -20,7 +20,11 @@ const [WIDTH, HEIGHT, MARGIN, TOP] = [300, 100, 24, 30];
  * @returns {Promise<Point[]>}
  */
 async function measure(timestamp) {
-  const hub = await startServer({ jetstream: true, leafnodes: { host: "127.0.0.1", port: -1 } });
+  const hub = await startServer({
+    streamsInMemory: true,
+    jetstream: true,
+    leafnodes: { host: "127.0.0.1", port: -1 },
+  });
   const { streams } = await jetstreamManager(await hub.connect());
   await streams.add({ name: "READINGS", subjects: ["level"] });
   const leaf = await startServer({

@@ -17,7 +17,7 @@ import { ROOT } from "../upgrade/release/releases.ts";
 const NOWHERE = "nats://127.0.0.1:1";
 
 async function started(t: TestContext, options: StartOptions): Promise<Server> {
-  const server = await startServer({ http: "127.0.0.1:-1", ...options });
+  const server = await startServer({ streamsInMemory: true, http: "127.0.0.1:-1", ...options });
   t.after(() => server.stop());
   return server;
 }

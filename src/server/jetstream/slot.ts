@@ -21,20 +21,24 @@ export interface JetStreamServer {
   drive(work: () => void): void;
 }
 
-/** Where file streams are kept if no `store_dir` is given. A test server gives a disk in memory. */
-export type DefaultStore = "state directory" | "broker's folder" | "memory" | Disk;
+/**
+ * Where file streams are kept if no `store_dir` is given. A test server gives a disk in memory.
+ * With "none", a program's options may not turn JetStream on without a folder.
+ */
+export type DefaultStore = "state directory" | "broker's folder" | "memory" | "none" | Disk;
 
 export class JetStreamSlot extends FeatureSlot {
   service: JetStreamService | null = null;
   /** True until the server has opened its ports. */
   canStartFail = true;
+  /** Applies when JetStream starts. */
+  defaultStore: DefaultStore;
   readonly #server: JetStreamServer;
-  readonly #defaultStore: DefaultStore;
 
   constructor(server: JetStreamServer, defaultStore: DefaultStore) {
     super();
     this.#server = server;
-    this.#defaultStore = defaultStore;
+    this.defaultStore = defaultStore;
   }
 
   start(): Promise<void> {
@@ -65,7 +69,7 @@ export class JetStreamSlot extends FeatureSlot {
     const { JetStreamService } = await import("./service.ts");
     this.service = new JetStreamService(this.#server);
     try {
-      await this.service.start(this.#defaultStore);
+      await this.service.start(this.defaultStore);
     } catch (error) {
       // The storage may be open already, and would keep the folder locked.
       await this.service.stop();

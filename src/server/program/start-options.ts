@@ -16,6 +16,7 @@ import {
   type PlainOptions,
 } from "../../config/index.ts";
 import type { LogSink } from "../../runtime/program/log.ts";
+import type { DefaultStore } from "../jetstream/slot.ts";
 import type { Authenticate } from "./authenticate.ts";
 import { StartError } from "../../runtime/start-error.ts";
 
@@ -32,6 +33,11 @@ export interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
   readonly mqtt?: MqttSwitch | null | undefined;
   /** Read this configuration file first; the other options override it. */
   readonly configFile?: string | undefined;
+  /**
+   * Lets JetStream and MQTT run without a `storeDir`. All streams are then in memory, including those
+   * with `storage: "file"`, and are lost when the server stops.
+   */
+  readonly streamsInMemory?: boolean | undefined;
   /**
    * Decides logins of clients and leaf nodes that match no configured user. Return an identity to
    * accept the connection. Returning nothing, or throwing, rejects it.
@@ -52,7 +58,8 @@ export type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => u
     : T;
 
 /** What `server.update` takes. */
-export type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
+export type OptionChanges = Changes<OptionsInput> &
+  Pick<StartOptions, "authenticate" | "log" | "streamsInMemory">;
 
 export interface CheckedStart {
   readonly loaded: LoadedOptions;
@@ -60,6 +67,8 @@ export interface CheckedStart {
   readonly authenticate: Authenticate | null;
   /** False if no client port is to be opened. */
   readonly takesClients: boolean;
+  /** "none" if the input neither asks for memory nor has a `configFile`. */
+  readonly store: DefaultStore;
 }
 
 /** Runs all checks that need no open port. Throws a `ConfigError` or a `StartError`. */
@@ -68,15 +77,17 @@ export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart 
   if (typeof input !== "object" || input === null || Array.isArray(input)) {
     optionsFromObject(input as OptionsInput);
   }
-  const { configFile, log, authenticate, port, ...rest } = input;
+  const { configFile, log, authenticate, streamsInMemory, port, ...rest } = input;
   expectType("configFile", configFile, "string");
   expectType("log", log, "function");
   expectType("authenticate", authenticate, "function");
+  expectType("streamsInMemory", streamsInMemory, "boolean");
   const options = port === null ? rest : { ...rest, port };
+  const file = configFile === undefined ? null : loadConfig(host, configFile);
   const loaded =
-    configFile === undefined
+    file === null
       ? locally(optionsFromObject({ ...options, mqtt: mqttBlock(rest.mqtt, { port: -1 }) }, host))
-      : applyMqttSwitch(loadConfig(host, configFile), options as PlainOptions, host);
+      : applyMqttSwitch(file, options as PlainOptions, host);
   const faults = validateOptions(loaded.options);
   if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
   return {
@@ -84,7 +95,14 @@ export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart 
     log: log ?? null,
     authenticate: authenticate ?? null,
     takesClients: port !== null,
+    store: streamsInMemory === true ? "memory" : file === null ? "none" : commandStore(file, input),
   };
+}
+
+/** The folder that `frond-server` would use with this file, and with `--mqtt` for `mqtt: true`. */
+function commandStore(file: LoadedOptions, { mqtt, jetstream }: StartOptions): DefaultStore {
+  const isImplied = mqtt === true && jetstream === undefined && lacksMqttStore(file);
+  return isImplied ? "broker's folder" : "state directory";
 }
 
 /** The same checks for changes to the options of a running server. */
@@ -96,12 +114,13 @@ export function checkUpdate(
   if (typeof changes !== "object" || changes === null || Array.isArray(changes)) {
     optionsFromObject(changes as OptionsInput);
   }
-  const { log, authenticate, ...rest } = changes;
+  const { log, authenticate, streamsInMemory, ...rest } = changes;
   if (Reflect.get(rest, "configFile") !== undefined) {
     throw new StartError("BAD_OPTIONS", "update reads no configFile: use reload({ configFile })");
   }
   expectType("log", log, "function");
   expectType("authenticate", authenticate, "function");
+  expectType("streamsInMemory", streamsInMemory, "boolean");
   // `true` keeps a listener that is already on.
   const isOn = (current.options.mqtt?.port ?? 0) !== 0;
   const mqtt = mqttBlock(rest.mqtt, isOn ? undefined : { port: -1 });
@@ -118,6 +137,7 @@ export function checkUpdate(
     log: log ?? null,
     authenticate: authenticate ?? null,
     takesClients: true,
+    store: streamsInMemory === true ? "memory" : "none",
   };
 }
 
@@ -126,7 +146,7 @@ function mqttBlock<Block>(given: Block, whenTrue: Block): Block | null {
   return given ? whenTrue : null;
 }
 
-function expectType(path: string, value: unknown, type: "string" | "function"): void {
+function expectType(path: string, value: unknown, type: "string" | "function" | "boolean"): void {
   if (value === undefined || typeof value === type) return;
   const message = `expected a ${type}, got ${value === null ? "null" : `a ${typeof value}`}`;
   throw new ConfigError([{ file: "", line: 0, column: 0, path, message }]);
@@ -138,7 +158,7 @@ const LOOPBACK = "127.0.0.1";
 function locally(loaded: LoadedOptions): LoadedOptions {
   const { explicit } = loaded.origin;
   const { port, leafnodes, websocket, cluster, gateway, mqtt, jetstream } = loaded.options;
-  // MQTT needs a JetStream. Unless one is named, it gets its own, by default in memory.
+  // MQTT needs a JetStream. Unless one is named, it gets its own.
   const needsStore = mqtt !== null && mqtt.port !== 0 && lacksMqttStore(loaded);
   const hostOf = (path: string, host: string): string => (explicit.has(path) ? host : LOOPBACK);
   const options: Options = {

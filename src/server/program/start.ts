@@ -5,14 +5,16 @@ import { nodeHost } from "../../platform/host.ts";
 import type { StandInDisks } from "../server-deps.ts";
 import { FrondServer } from "../server.ts";
 import { checkStart, type StartOptions } from "./start-options.ts";
+import { requireStreamStore } from "./stream-store.ts";
 import { WarningLog } from "./warning-log.ts";
 
 export async function startInner(
   options: StartOptions,
   standInDisks?: StandInDisks,
 ): Promise<{ inner: FrondServer; log: WarningLog }> {
-  const { loaded, log: sink, takesClients, authenticate } = checkStart(options, nodeHost());
+  const { loaded, log: sink, takesClients, authenticate, store } = checkStart(options, nodeHost());
   refuseIdleProtections(loaded.origin.places, authenticate !== null);
+  requireStreamStore(loaded.options, standInDisks?.streams ?? store);
   const log = new WarningLog(loaded.options, sink, (text) => process.emitWarning(text));
   log.mistakes(mistakeWarnings(loaded.origin.places, { hasHook: authenticate !== null }));
   const inner = new FrondServer(loaded.options, {
@@ -20,7 +22,7 @@ export async function startInner(
     origin: loaded.origin,
     takesClients,
     authenticate,
-    defaultStore: "memory",
+    defaultStore: store,
     standInDisks,
   });
   await inner.start();

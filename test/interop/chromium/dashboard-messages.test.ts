@@ -13,6 +13,7 @@ const UI = { httpPort: -1, ui: { messages: true } };
 test("the Messages tab", { skip: noChromium, timeout: HANG_TIMEOUT }, async (t) => {
   const spool = { subjects: "a.>", store: "memory" } as const;
   const server = await startServer({
+    streamsInMemory: true,
     ...UI,
     jetstream: { enabled: true },
     authorization: { user: "ann", password: "pw" },

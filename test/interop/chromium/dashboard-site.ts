@@ -33,6 +33,7 @@ export async function startSite(): Promise<Site> {
   for (const [i, hub] of hubs.entries()) hub.subscribe(`${HUBS[i]}.>`, () => {});
   const caFile = saved(ca, folder, "ca").certFile;
   const leaf = await startServer({
+    streamsInMemory: true,
     serverName: "factory-lyon",
     httpPort: -1,
     ui: { token: TOKEN, keepHistory: true },

@@ -14,6 +14,7 @@ import { blankSite, collectErrors, ROOT } from "./leaf-rig.ts";
 /** A hub that stores notes in a stream, and lists their first deliveries. */
 async function notesHub(t: TestContext) {
   const hub = await startServer({
+    streamsInMemory: true,
     jetstream: { enabled: true },
     leafnodes: { port: -1 },
     websocket: { port: -1, noTls: true },

@@ -47,6 +47,7 @@ for (const [platform, start] of Object.entries(PLATFORMS))
 test("an MQTT publish gets its time at each QoS, and its retained message stays as it is", async (t) => {
   const { hub, got } = await startHub(t);
   const leaf = await startServer({
+    streamsInMemory: true,
     serverName: "edge",
     jetstream: true,
     mqtt: { port: -1 },

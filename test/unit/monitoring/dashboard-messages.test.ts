@@ -29,6 +29,7 @@ const IN_A = { account: "A" };
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
   const server = await startServer({
+    streamsInMemory: true,
     httpPort: -1,
     ui: { messages: true },
     accounts: ACCOUNTS,

@@ -22,7 +22,7 @@ import { reservePorts } from "../../support/ports.ts";
 import { PATIENT } from "../../support/until.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
-  const server = await startServer({ httpPort: -1, ...options });
+  const server = await startServer({ streamsInMemory: true, httpPort: -1, ...options });
   t.after(() => server.stop());
   return server;
 }

@@ -44,6 +44,7 @@ export async function startServers(t: TestContext): Promise<Server[]> {
   t.after(() => hub.stop());
   hub.publish("away", "a backlog");
   const leaf = await startServer({
+    streamsInMemory: true,
     serverName: "edge",
     httpPort: -1,
     jetstream: { enabled: true },

@@ -17,6 +17,7 @@ export async function start(
 ): Promise<{ server: Server; log: string[] }> {
   const log: string[] = [];
   const server = await startServer({
+    streamsInMemory: true,
     debug: true,
     log: (level, text) => log.push(`${level} ${text}`),
     ...options,

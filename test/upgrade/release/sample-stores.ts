@@ -89,7 +89,11 @@ async function writeClockJump(dir: string): Promise<void> {
 }
 
 async function writeLearnedStreams(dir: string): Promise<void> {
-  const hub = await startServer({ leafnodes: { port: -1 }, jetstream: true });
+  const hub = await startServer({
+    streamsInMemory: true,
+    leafnodes: { port: -1 },
+    jetstream: true,
+  });
   const stream = { name: "LISTED", subjects: [LEARNED.listed], storage: "memory" };
   await hub.request("$JS.API.STREAM.CREATE.LISTED", JSON.stringify(stream));
   const unlisted = await hub.connect();

@@ -22,6 +22,7 @@ export async function withServer<T>(
   use: (server: Server) => Promise<T>,
 ): Promise<T> {
   const server = await startServer({
+    streamsInMemory: true,
     host: "127.0.0.1",
     port: -1,
     authorization: PATIENT,

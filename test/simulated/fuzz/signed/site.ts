@@ -55,6 +55,7 @@ export async function playClaims(round: Round): Promise<void> {
     authorization: { timeout: "10m" },
   };
   const server = await startServer({
+    streamsInMemory: true,
     ...(hasOperator ? operated : CONFIGURED),
     host: "127.0.0.1",
     leafnodes: {

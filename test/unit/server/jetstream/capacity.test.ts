@@ -18,7 +18,11 @@ function container(t: TestContext, mebibytes: number) {
 
 async function start(t: TestContext, options: StartOptions) {
   const log: string[] = [];
-  const server = await startServer({ ...options, log: (_, text) => log.push(text) });
+  const server = await startServer({
+    streamsInMemory: true,
+    ...options,
+    log: (_, text) => log.push(text),
+  });
   t.after(() => server.stop());
   const manager = await jetstreamManager(await server.connect());
   const publish = async (count: number) => {
@@ -27,7 +31,7 @@ async function start(t: TestContext, options: StartOptions) {
   return { manager, publish, log };
 }
 
-// Without `storeDir`, file streams are in memory too.
+// With `streamsInMemory`, file streams are in memory too.
 for (const storage of ["memory", "file"] as const) {
   test(`a ${storage} stream reserves 75 % of 128 MiB, and grows while memory is free`, async (t) => {
     const usage = container(t, 128);

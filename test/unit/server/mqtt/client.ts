@@ -283,7 +283,7 @@ export function storedIn(server: Server["inner"], stream: string): number | unde
 }
 
 export async function start(t: TestContext, options: StartOptions): Promise<Server> {
-  const server = await startServer(options);
+  const server = await startServer({ streamsInMemory: true, ...options });
   t.after(() => server.stop());
   return server;
 }
