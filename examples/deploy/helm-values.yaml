@@ -6,6 +6,12 @@ config:
   # the spool.
   cluster:
     enabled: false
+    # Routes reach every account, so a cluster does not render without their password:
+    #   --set config.cluster.routeURLs.password=...
+    routeURLs:
+      user: route
+      password:
+        $tplYaml: '{{ if .Values.config.cluster.enabled }}{{ fail "set config.cluster.routeURLs.password" }}{{ end }}""'
   jetstream:
     enabled: true
     merge:

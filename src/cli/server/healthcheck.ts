@@ -29,7 +29,7 @@ export async function healthcheck(
     const isNamed = file !== null || Object.keys(flags).length > 0;
     const target =
       (isNamed ? null : readHealthFile()) ??
-      healthTarget(new OptionsSource(file, flags, nodeHost()).load().options);
+      healthTarget(new OptionsSource(file, flags, nodeHost()).loadUnchecked().options);
     if (target.monitor !== null)
       await askMonitor(target, `${target.monitor}/healthz${withLinks ? "?links=1" : ""}`, signal);
     else if (!withLinks && target.port > 0) await awaitGreeting(target, signal);

@@ -8,13 +8,13 @@ import {
   loadConfig,
   type LoadedOptions,
   type Options,
-  refuseIdleProtections,
   validateOptions,
 } from "../../config/index.ts";
 import { loadNatsServerConfig } from "../../config/load.ts";
 import { neededFiles } from "../../config/named-files.ts";
 import { isBareName } from "../../config/path-options.ts";
 import { includePaths, nodeHost } from "../../platform/host.ts";
+import { refuseUnprotected } from "../../server/login/peer-ports.ts";
 import { SetupError } from "./errors.ts";
 import { type Files, isManaged, type Manifest, SERVER_CONF } from "./archive.ts";
 import { OfficePositions, type Sources } from "./office-positions.ts";
@@ -40,7 +40,7 @@ export function loadPacked(
   const positions = new OfficePositions(files, sources);
   try {
     const loaded = (kind === "member" ? loadNatsServerConfig : loadConfig)(host, SERVER_CONF);
-    refuseIdleProtections(loaded.origin.places);
+    refuseUnprotected(loaded);
     const allowed = kind === "member" && clusteringFault(loaded.options);
     const fault = validateOptions(loaded.options).find((one) => one !== allowed);
     if (fault !== undefined)

@@ -18,18 +18,16 @@ const KINDS: Readonly<Partial<Record<ListenerName, readonly [title: string, bloc
   leaves: ["leaf node", "leafnodes"],
   websocket: ["WebSocket", "websocket"],
   mqtt: ["MQTT", "mqtt"],
-  routes: ["route", "cluster"],
-  gateways: ["gateway", "gateway"],
 };
 const NO_LOGIN = "without a login";
 
-/** The enabled ports, except that of monitoring, which never has a login. */
+/** The enabled ports for clients and leaf nodes. `peer-ports.ts` checks those of routes and gateways. */
 export function portAccess(
   options: Options,
   table: AdmissionTable,
   takesClients = true,
 ): PortAccess[] {
-  const { leafnodes, websocket, mqtt, cluster, gateway } = options;
+  const { leafnodes, websocket, mqtt } = options;
   const ofRows = (
     name: ListenerName,
     { host, port }: Endpoint,
@@ -40,20 +38,6 @@ export function portAccess(
     const hasSentinel = rows.some(({ stranger }) => "by" in stranger && stranger.by === "sentinel");
     return { name, host, port, opening, needsLogin: opening === null && !hasSentinel };
   };
-  const ofPeers = (
-    name: ListenerName,
-    block: NonNullable<Options["cluster" | "gateway"]>,
-  ): PortAccess => {
-    // These ports have logins of their own, and with TLS they always ask for a certificate.
-    const needsLogin = block.tls !== null || Boolean(block.authorization?.user);
-    return {
-      name,
-      host: block.host,
-      port: block.port,
-      needsLogin,
-      opening: needsLogin ? null : NO_LOGIN,
-    };
-  };
   const others = [
     ofRows("leaves", leafnodes, table.atPort("leafnodes")),
     websocket && ofRows("websocket", websocket, table.atPort("websocket")),
@@ -61,8 +45,6 @@ export function portAccess(
     ...(mqtt?.listeners ?? []).map((entry, i) =>
       ofRows(`mqtt-${i + 1}`, entry, [table.of("MQTT", false, i + 1)]),
     ),
-    cluster && ofPeers("routes", cluster),
-    gateway && ofPeers("gateways", gateway),
   ].flatMap((one) => (one === null || one.port === 0 ? [] : one));
   return takesClients ? [ofRows("clients", options, table.atPort("clients")), ...others] : others;
 }

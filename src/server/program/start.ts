@@ -1,7 +1,8 @@
 /** Checks a program's options, and starts its server. */
-import { mistakeWarnings, refuseIdleProtections } from "../../config/index.ts";
+import { mistakeWarnings } from "../../config/index.ts";
 import { StartError } from "../../runtime/start-error.ts";
 import { nodeHost } from "../../platform/host.ts";
+import { refuseUnprotected } from "../login/peer-ports.ts";
 import type { StandInDisks } from "../server-deps.ts";
 import { FrondServer } from "../server.ts";
 import { checkStart, type StartOptions } from "./start-options.ts";
@@ -13,7 +14,7 @@ export async function startInner(
   standInDisks?: StandInDisks,
 ): Promise<{ inner: FrondServer; log: WarningLog }> {
   const { loaded, log: sink, takesClients, authenticate, store } = checkStart(options, nodeHost());
-  refuseIdleProtections(loaded.origin.places, authenticate !== null);
+  refuseUnprotected(loaded, authenticate !== null);
   requireStreamStore(loaded.options, standInDisks?.streams ?? store);
   const log = new WarningLog(loaded.options, sink, (text) => process.emitWarning(text));
   log.mistakes(mistakeWarnings(loaded.origin.places, { hasHook: authenticate !== null }));

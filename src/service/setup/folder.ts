@@ -10,9 +10,10 @@ import {
   type Crypto,
   type OperatorClaims,
 } from "../../auth/index.ts";
-import { loadConfig, refuseIdleProtections, type LoadedOptions } from "../../config/index.ts";
+import { loadConfig, type LoadedOptions } from "../../config/index.ts";
 import { decodeOperator, nodeHost } from "../../platform/host.ts";
 import { OPTIONS } from "../../config/tables/schema.ts";
+import { refuseUnprotected } from "../../server/login/peer-ports.ts";
 import { hostBelow, withPathsBelow } from "./folder-paths.ts";
 import type { Certificate } from "../http/http-server.ts";
 import { ServiceBlock, type ServiceOptions } from "../options.ts";
@@ -44,7 +45,7 @@ export function readServiceFolder(dir: string, crypto: Crypto): ServiceFolder {
   const root = resolve(dir);
   const block = new ServiceBlock();
   const loaded = loadConfig(hostBelow(root, nodeHost()), join(root, FILES.config), block);
-  refuseIdleProtections(loaded.origin.places);
+  refuseUnprotected(loaded);
   const hub = { ...loaded, options: withPathsBelow(root, OPTIONS, loaded.options) };
   const { store, mail } = block.options;
   const service = {

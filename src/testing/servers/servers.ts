@@ -13,6 +13,9 @@ const READY_TIMEOUT = 120_000;
 /** A test runner's hook that registers a function to run after the tests. */
 export type After = (done: () => Promise<void>) => unknown;
 
+/** Beside a `configFile`, the default host would open the port to the network. */
+const PEER_PORT = { host: "127.0.0.1", port: -1 };
+
 /** Controls the connection between a hub and its leaf node. */
 export interface TestLink {
   /** Cuts the link, and resolves once the leaf node notices. Reconnecting fails until `mend`. */
@@ -43,7 +46,12 @@ export function testCluster(
   return withCleanup(after, async (cleanups) => {
     const servers: Server[] = [];
     for (let at = 1; at <= size; at++) {
-      const cluster = { name: "test", port: -1, ...options.cluster, routes: routeToFirst(servers) };
+      const cluster = {
+        name: "test",
+        ...PEER_PORT,
+        ...options.cluster,
+        routes: routeToFirst(servers),
+      };
       servers.push((await started(cleanups, { serverName: `n${at}`, ...options, cluster })).server);
     }
     await Promise.all(
@@ -71,10 +79,10 @@ export function testSuperCluster(
     while (all.length < clusters) {
       const name = `c${all.length + 1}`;
       const servers: Server[] = [];
-      const gateway = { port: -1, ...options.gateway, name, gateways: [...gateways] };
+      const gateway = { ...PEER_PORT, ...options.gateway, name, gateways: [...gateways] };
       while (servers.length < size) {
         const serverName = `${name}n${servers.length + 1}`;
-        const cluster = { port: -1, ...options.cluster, name, routes: routeToFirst(servers) };
+        const cluster = { ...PEER_PORT, ...options.cluster, name, routes: routeToFirst(servers) };
         servers.push(
           (await started(cleanups, { ...options, serverName, cluster, gateway })).server,
         );

@@ -34,7 +34,7 @@ for (const [block, kind] of [
 ]) {
   const isOpen = (members: string, clients = TOKEN): boolean =>
     report(`${clients}\n${block} { name: hub, port: 6222, ${members} }`).includes(
-      `warning: the ${kind} port 0.0.0.0:6222 is open`,
+      `error: the ${kind} port 0.0.0.0:6222 is open`,
     );
 
   test(`a ${kind} port without a login is reported beside each kind of client login`, () => {
@@ -53,11 +53,13 @@ for (const [block, kind] of [
     equal(isOpen("", ""), false);
   });
 
-  test(`a password, a private authority or a loopback address closes a ${kind} port`, () => {
+  test(`a password, a private authority, a declaration or a loopback address settles a ${kind} port`, () => {
     equal(isOpen("authorization { timeout: 2 }"), true);
     equal(isOpen(`tls { ${CERTIFICATE} }`), true);
     equal(isOpen("authorization { user: r, password: p }"), false);
     equal(isOpen(`tls { ${CERTIFICATE}, ca_file: "${ca}" }`), false);
+    const declared = `server_metadata { "frond.open_ports": "${block}" }`;
+    equal(report(`${TOKEN}\n${block} { name: hub, port: 6222 }\n${declared}`), "");
     for (const address of ["127.0.0.1:6222", "[::1]:6222"])
       equal(report(`${TOKEN}\n${block} { name: hub, listen: "${address}" }`), "");
   });

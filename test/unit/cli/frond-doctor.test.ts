@@ -129,7 +129,7 @@ test("the doctor prints a row for each port, and an open port does not fail it",
     `listen: "127.0.0.1:4222", http: "[::1]:8222"
 leafnodes { port: 7422, authorization { user: a, password: b } }
 websocket { port: 8080, no_tls: true }
-cluster { name: c, port: 6222 }`,
+cluster { name: c, port: 6222 }, server_metadata { "frond.open_ports": cluster }`,
   );
   const { code, out } = await desk.run(["doctor", "-c", "a.conf"]);
   const rows = out.split("\n").filter((line) => /^ {2}[a-z]/.test(line));

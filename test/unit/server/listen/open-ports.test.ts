@@ -65,11 +65,6 @@ for (const [what, text, open] of [
     `${users()}, ${further(undefined, "no_auth_user: local")}`,
     [4222],
   ],
-  [
-    "routes and gateways",
-    `${LOCAL}, ${SINGLE}, cluster { name: a, port: 6222 }, gateway { name: a, port: 7222 }`,
-    [6222, 7222],
-  ],
 ] as const)
   test(`a warning names ${what}`, () => deepEqual(openIn(text), open));
 
@@ -93,10 +88,6 @@ for (const [what, text] of [
     `${users("password: pw")}, ${further(undefined, "no_auth_user: local")}`,
   ],
   ["the client port needs a certificate", `${SITE}, tls { ${TLS}, verify: true }`],
-  [
-    "routes have a login",
-    `${LOCAL}, ${SINGLE}, cluster { port: 6222, authorization { user: a, password: b } }`,
-  ],
 ] as const)
   test(`there is no warning if ${what}`, () => deepEqual(openIn(text), []));
 

@@ -1,4 +1,5 @@
 /** The doctor's checks of `gateway` blocks, alone and across the files of a super-cluster. */
+import { frondSettings } from "../../../../config/frond-settings.ts";
 import { type GatewayOptions, isBcryptHash } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { matchesHash } from "./leaf-login.ts";
@@ -26,6 +27,7 @@ export function checkGateways(exams: readonly Examination[]): void {
 function checkAlone({ exam, gateway }: Side): void {
   const isLocal = /^(127\.|::1$|localhost$)/.test(gateway.host);
   if (isLocal || gateway.tls !== null || (gateway.authorization?.user ?? "") !== "") return;
+  if (frondSettings(exam.loaded.options).openPorts.includes("gateway")) return;
   exam.add(
     "warning",
     ["gateway"],

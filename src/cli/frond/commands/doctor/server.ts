@@ -3,8 +3,8 @@ import { isBcryptHash } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { checkPorts, isLocal } from "./ports.ts";
 
-export function checkServer(exam: Examination): void {
-  checkPorts(exam);
+export function checkServer(exam: Examination, isForNatsServer: boolean): void {
+  checkPorts(exam, isForNatsServer);
   checkLeafListener(exam);
   checkNames(exam);
   checkPasswords(exam);
