@@ -72,7 +72,10 @@ export function assign<W extends Claim, F extends Claim>(
   }
   const remotes = unpaired().filter(({ owner }) => owner.kind === "remote");
   for (const one of remotes) {
-    const left = candidates(one).filter(({ owner }) => !owner.removed);
+    // A remote without a `spool` block must not get the backlog of a removed remote that had one.
+    const left = candidates(one).filter(
+      ({ owner }) => !owner.removed && (owner.implicit ?? !one.owner.implicit),
+    );
     const rivals = remotes.filter((other) => isAlike(one, other));
     if (left.length === 1 && rivals.length === 1) pair(one, left[0]);
   }

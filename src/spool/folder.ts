@@ -36,6 +36,8 @@ export interface SpoolOwner {
   readonly login: string;
   /** A reload removed the spool from the configuration. */
   readonly removed: boolean;
+  /** No `spool` block asks for it: it is a site's spool for the messages of other spools. */
+  readonly implicit?: true | undefined;
 }
 
 export interface FolderEntry {
@@ -87,6 +89,7 @@ function readOwner(disk: Disk, path: string): SpoolOwner | null {
     peers: peers.map(String),
     login,
     removed: removed === true,
+    ...(fields["implicit"] === true && { implicit: true }),
   };
 }
 

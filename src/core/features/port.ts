@@ -158,6 +158,11 @@ export class FeaturePort extends FeatureRunner {
     this.requestFlush();
   }
 
+  /** Tells a leaf node that this server has got an uplink since the handshake. */
+  announceSite(link: Link): void {
+    send(this.engine, link, 'INFO {"uplink":"spool"}\r\n');
+  }
+
   /** Asks the peer to say `safe` after each further PING. */
   askForCustody(link: Link): void {
     const custody = link.leaf?.custody;

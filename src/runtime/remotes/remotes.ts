@@ -139,7 +139,7 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     const server = this.#server;
     const options = this.#reader.remote(input);
     const remote = server.remotes.addByProgram(options);
-    if (options.spool !== null) server.spools.remotesChanged();
+    server.spools.remotesChanged();
     if (options.fleet) void server.fleet?.reloaded();
     return this.#snapshot(remote);
   }
@@ -148,7 +148,7 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
   remove(id: number): void {
     const remote = this.#find(id);
     this.#server.remotes.remove(remote);
-    if (remote.options.spool !== null) this.#server.spools.remotesChanged();
+    this.#server.spools.remotesChanged();
     if (remote.options.fleet) void this.#server.fleet?.reloaded();
   }
 

@@ -147,8 +147,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get isOfUplink(): boolean {
-    const { remote } = this.wanted;
-    return remote?.options.hub === false && Boolean(this.server.options.leafnodes.port);
+    return this.wanted.isOfSite;
   }
 
   get account(): string {
@@ -317,6 +316,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   run(): void {
+    // The other end has got an uplink, which changes what confirms a message.
+    if (this.#peer?.hasBecomeSite === true) this.connect(this.#peer.link);
     this.#notePermissions();
     if (this.isOfUplink && this.#isReady) this.#hubInterest.save();
     this.#acknowledgements?.commit();

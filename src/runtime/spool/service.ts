@@ -62,8 +62,6 @@ export class SpoolService {
           });
     server.engine.hooks.firstInterest = (link) =>
       link.leaf?.solicited === true ? (this.#find(link)?.firstInterest(link) ?? null) : null;
-    server.engine.hooks.isSiteFor = ({ account }) =>
-      [...this.#ofRemotes.values()].some((one) => one.isOfUplink && one.account === account.name);
     server.engine.hooks.refuses = (link, m) => {
       for (const linked of this.#ofRemotes.values()) if (linked.refuses(link, m)) return true;
       return false;

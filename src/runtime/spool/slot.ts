@@ -24,6 +24,11 @@ export interface SpoolServer {
   readonly platform: LeafPlatform;
   readonly remotes: LeafRemotes;
   readonly events: Events;
+  /** A page is never a site. */
+  readonly site?: {
+    accounts(options: SpoolsOptions): Promise<ReadonlySet<string>>;
+    changed(accounts: ReadonlySet<string> | null): void;
+  };
   /** A page has none, because its storage is read only once. */
   readonly folderRetries?: { watch(owner: StandIns): void };
   /** Servers with different names may use the same spools, as the tabs of a site do. */
@@ -107,7 +112,7 @@ export class SpoolSlot extends FeatureSlot implements StandIns {
     }, apply);
   }
 
-  /** A program added or removed a remote. A failure is logged, and `settled` rejects with it. */
+  /** A program added or removed a remote, or a link needs its spool. A failure is logged, and `settled` rejects with it. */
   remotesChanged(): void {
     const server = this.#server;
     const change = this.#change(
@@ -144,21 +149,33 @@ export class SpoolSlot extends FeatureSlot implements StandIns {
   settled: Promise<void> = Promise.resolve();
 
   #change(sources: () => [SpoolsOptions, WantedRemotes], apply: () => void): Promise<void> {
-    return this.inTurn(() => this.#switchTo(...sources(), apply));
+    const { site } = this.#server;
+    return this.inTurn(async () => {
+      const [options, remotes] = sources();
+      const sites = await site?.accounts(options);
+      try {
+        await this.#switchTo(options, remotes, apply, sites);
+      } catch (error) {
+        site?.changed(null);
+        throw error;
+      }
+      if (!this.isStopped) site?.changed(sites ?? null);
+    });
   }
 
   async #switchTo(
     options: SpoolsOptions,
     remotes: WantedRemotes,
     apply: () => void,
+    sites: ReadonlySet<string> | undefined,
   ): Promise<void> {
     const hasSpools =
-      (remotes.length > 0 && Boolean(options.leafnodes.port)) ||
+      Boolean(sites?.size) ||
       remotes.some((one) => ("identity" in one ? one.options : one).spool !== null) ||
       options.leafnodes.spools.some(({ subjects }) => subjects.length > 0);
     if (this.isStopped || (!hasSpools && this.service === null)) return apply();
     const { SpoolService, wantedSpools } = await import("./service.ts");
-    const wanted = wantedSpools(options, remotes, this.#server.mqtt?.spoolPolicy);
+    const wanted = wantedSpools(options, remotes, this.#server.mqtt?.spoolPolicy, sites);
     const extras = await this.#loadExtras?.();
     const undoMoves = await (this.#hasOpened ? undefined : extras)
       ?.adoptMovedSpools(options, wanted, this.#configFile())

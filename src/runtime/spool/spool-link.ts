@@ -89,6 +89,7 @@ export class SpoolLink implements HubLink {
   #ownBytesIn = 0;
   readonly #owner: LinkOwner;
   readonly #startedAt: Millis;
+  readonly #wasOfSite: boolean;
   readonly #logged = new Set<string>();
   #inbox: Inbox | null = null;
   #inboxState: "unused" | "announced" | "working" | "refused" = "unused";
@@ -107,6 +108,7 @@ export class SpoolLink implements HubLink {
     this.port = owner.host.port;
     this.link = link;
     this.leaf = link.leaf as LeafState;
+    this.#wasOfSite = this.leaf.custody.isOfSite;
     this.output = link.paced as PacedOutput;
     this.denials = owner.denials;
     this.#inbox = announced;
@@ -117,6 +119,10 @@ export class SpoolLink implements HubLink {
 
   get isSite(): boolean {
     return this.leaf.custody.isOfSite && this.#owner.spool.settings.confirm !== "hub";
+  }
+
+  get hasBecomeSite(): boolean {
+    return this.leaf.custody.isOfSite && !this.#wasOfSite;
   }
 
   get isNatsServer(): boolean {

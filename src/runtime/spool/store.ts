@@ -113,7 +113,7 @@ export class SpoolStore {
       const normal = this.#normal(directory);
       if (normal === "" || this.#disks.has(normal)) continue;
       const here = wanted.filter((one) => this.#normal(one.directory) === normal);
-      const isImplicit = here.every(({ remote }) => remote?.options.spool === null);
+      const isImplicit = here.every(({ owner }) => owner.implicit);
       const isDefault = here.every(hasDefaultDirectory);
       this.#disks.set(normal, await this.#lockOrStandIn(normal, isDefault, isImplicit));
     }

@@ -43,6 +43,8 @@ export interface WantedSpool {
   readonly peer: string;
   /** Set for the spool of a remote. */
   readonly remote: IdentifiedRemote | null;
+  /** The spool is that of a site's uplink, and so takes over the messages of other spools. */
+  readonly isOfSite: boolean;
   /** Set for a hub's spool. */
   readonly leaf: LeafSpoolOptions | null;
   /** A template is not opened. Each device gets a copy of it, whose `template` is the original. */
@@ -76,7 +78,7 @@ export interface SpoolsOptions extends Pick<
 }
 
 /** The spool of a site's uplink that has none. It takes only the messages of other spools. */
-export const IMPLICIT_SPOOL: SpoolOptions = {
+const IMPLICIT_SPOOL: SpoolOptions = {
   subjects: [],
   store: "file",
   dir: null,
@@ -92,25 +94,33 @@ export const IMPLICIT_SPOOL: SpoolOptions = {
   latest: [],
 };
 
+const IMPLICIT_IN_MEMORY: SpoolOptions = { ...IMPLICIT_SPOOL, store: "memory", maxBytes: 2 ** 26 };
+
+/** `sites` are the accounts whose uplinks get an implicit spool. */
 export function wantedSpools(
   all: SpoolsOptions,
   remotes: WantedRemotes,
   policy = NO_COPIES,
+  sites?: ReadonlySet<string>,
 ): WantedSpool[] {
   const common = { server: all.serverName ?? "", config: "", removed: false };
   const directoryOf = (options: SpoolOptions): string =>
     options.store === "memory" ? "" : spoolDirectory(options, all.storeDir);
+  // A container without a volume must not take the only copy.
+  const implicit = all.storeDir === null ? IMPLICIT_IN_MEMORY : IMPLICIT_SPOOL;
   const shared = { policy, template: null, entries: all.leafnodes.spools };
   const wanted = new Map<unknown, WantedSpool>();
   for (const one of remotes) {
     const remote = "identity" in one ? one : { identity: remoteIdentity(one), options: one };
     const { spool, account, urls, credentials, urgent, hub, disabled } = remote.options;
-    const options = spool ?? (all.leafnodes.port && !hub && !disabled ? IMPLICIT_SPOOL : null);
+    const isNeeded = !hub && !disabled && sites?.has(account) === true;
+    const options = spool ?? (isNeeded ? implicit : null);
     if (options === null || wanted.has(remote.identity)) continue;
     const peers = urls.map((url) => joinHostPort(url.host, url.port));
     // A user without a password is a token, which must not be written to the disk.
     const login = credentials ?? urls.find((url) => url.password !== null)?.user ?? "";
-    const owner = { ...common, kind: "remote", account, peers, login } as const;
+    const marks = { implicit: spool === null || undefined };
+    const owner = { ...common, ...marks, kind: "remote", account, peers, login } as const;
     const place = { directory: directoryOf(options), peer: peers[0] ?? "" };
     wanted.set(remote.identity, {
       ...shared,
@@ -119,6 +129,7 @@ export function wantedSpools(
       owner,
       ...place,
       remote,
+      isOfSite: isNeeded || (!hub && Boolean(all.leafnodes.port)),
       leaf: null,
       isTemplate: false,
     });
@@ -141,6 +152,7 @@ export function wantedSpools(
       owner,
       ...place,
       remote: null,
+      isOfSite: false,
       leaf,
       isTemplate,
     });

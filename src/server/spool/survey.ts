@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { quoteText } from "../../core/index.ts";
 import { type FolderEntry, readFolders, readSnapshot } from "../../spool/index.ts";
+import { succeeds } from "../../storage/index.ts";
 import { NodeDisk } from "../../storage/node/index.ts";
 import { date, now } from "../../runtime/clock.ts";
 import type { FolderReader, Site } from "../../runtime/spool/folders/site.ts";
@@ -27,6 +28,14 @@ export function survey(
     reader: newReader(),
     history: { identity, directories: identity.earlierDirectories("spool") },
   };
+}
+
+/** The accounts that have an implicit spool in this directory. What cannot be read is opened when a link needs it. */
+export function implicitAccounts(directory: string): string[] {
+  let folders: FolderEntry[] = [];
+  const isOfRemote = (folder: string): boolean => !/^.{1,12}_user_/.test(folder);
+  succeeds(() => (folders = reading(directory, (disk) => readFolders(disk, isOfRemote))));
+  return folders.flatMap(({ owner }) => (owner?.implicit ? owner.account : []));
 }
 
 function locate(directory: string): string {

@@ -136,6 +136,20 @@ test("a loop of three servers is found and broken, and no message goes round", (
   sim.check();
 });
 
+test("only the link that closes a loop ends, wherever its first interest is split", () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const sim = new Simulation({ seed });
+    const [a, b, c] = [sim.server("a"), sim.server("b"), sim.server("c")];
+    sim.remote(a, b);
+    sim.remote(b, c);
+    sim.settle();
+    sim.remote(c, a);
+    sim.run(5000);
+    const areUp = sim.remotes.map(({ isUp }) => isUp);
+    assert.deepEqual(areUp, [true, true, false], `seed ${seed}`);
+  }
+});
+
 test("an isolated link is not told of other leaves", () => {
   const sim = new Simulation();
   const hub = sim.server("hub");

@@ -140,7 +140,9 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
 function configured(file: string | undefined): string[] {
   if (file === undefined) return [resolve("spool")];
   const { options } = loadServerConfig(file);
-  const spools = wantedSpools(options, options.leafnodes.remotes);
+  const { remotes, port } = options.leafnodes;
+  const sites = new Set(port === 0 ? [] : remotes.map(({ account }) => account));
+  const spools = wantedSpools(options, remotes, undefined, sites);
   const directories = spools.flatMap(({ directory }) => (directory ? [resolve(directory)] : []));
   if (directories.length > 0) return [...new Set(directories)];
   throw new CliError(`${file} has no spool with store: file; /linkz shows spools in memory`);
