@@ -233,6 +233,18 @@ export class OperatorMode {
     return taken;
   }
 
+  /** Applies a JWT from another server as a memory resolver applies a push, if it is newer than the account's. */
+  takeIfNewer(key: string, jwt: string): void {
+    const { accounts } = this;
+    const own = accounts.lookup(key, () => {}, this.#requester);
+    if (own?.ok === true && own.account.claims.issuedAt >= peekClaims(jwt).issuedAt) return;
+    const fault = accounts.savesRevocations
+      ? accounts.updateAndSave(key, jwt)
+      : accounts.update(key, jwt);
+    if (fault === null) this.#log("notice", `Took a newer JWT of account ${key} from the cluster`);
+    else this.#log("error", `The cluster has a newer JWT of account ${key}: ${fault}`);
+  }
+
   /** What monitoring shows of an account; null if it is not loaded. */
   facts(key: string): AccountFacts | null {
     const loaded = this.accounts.loaded(key);

@@ -39,6 +39,11 @@ export interface AuthenticationHost {
   afterCall(): void;
 }
 
+/** Lets a login wait before it is checked. */
+interface LoginGate {
+  holds(request: AuthRequest, resume: () => void): boolean;
+}
+
 /** The authentication state of one server, which survives reloads. */
 export class Authentication {
   /** Null outside operator mode. */
@@ -48,13 +53,20 @@ export class Authentication {
   readonly program: ProgramUsers;
   readonly #host: OperatorHost;
   readonly #seed: string;
+  readonly #gate: LoginGate;
   #admissions: AdmissionTable | null = null;
   #inventedUser = "";
   #callout: Callout | null = null;
 
   /** `seed` is the encoded seed of the server's nkey. */
-  constructor(host: OperatorHost, settings: OperatorSettings | null, seed: string) {
+  constructor(
+    host: OperatorHost,
+    settings: OperatorSettings | null,
+    seed: string,
+    gate: LoginGate,
+  ) {
     this.#host = host;
+    this.#gate = gate;
     this.#seed = seed;
     this.curve = new CurveKey(host.crypto);
     this.operator = settings === null ? null : new OperatorMode(settings, host);
@@ -92,6 +104,7 @@ export class Authentication {
     return new EngineAuthenticator(
       this.program.around(this.#inner(), this.admissions),
       this.program,
+      this.#gate,
       this.#host,
     );
   }
@@ -165,9 +178,16 @@ export class Authentication {
 class EngineAuthenticator implements Authenticator {
   readonly #inner: Authenticator;
   readonly #program: ProgramUsers;
+  readonly #gate: LoginGate;
   readonly #host: AuthenticationHost;
 
-  constructor(inner: Authenticator, program: ProgramUsers, host: AuthenticationHost) {
+  constructor(
+    inner: Authenticator,
+    program: ProgramUsers,
+    gate: LoginGate,
+    host: AuthenticationHost,
+  ) {
+    this.#gate = gate;
     this.#program = program;
     this.#inner = inner;
     this.#host = host;
@@ -190,6 +210,11 @@ class EngineAuthenticator implements Authenticator {
   }
 
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
+    const resume = (): void => {
+      const verdict = this.#host.engine.authenticator.authenticate(request, later);
+      if (verdict !== null) later(verdict);
+    };
+    if (this.#gate.holds(request, guarded(request, "a login", resume))) return null;
     const { round } = this.#program;
     const onVerdict = (verdict: AuthVerdict): void => {
       const { authenticator } = this.#host.engine;

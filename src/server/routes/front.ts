@@ -5,13 +5,12 @@
  *
  * It sends no -ERR in either case, because leaf nodes wait longer after a refused login.
  */
-import { FRONT, isFront, type Options } from "../../config/index.ts";
+import { FRONT, isFront } from "../../config/index.ts";
 import {
   type ClosedState,
   type Engine,
   formatDuration,
   type Link,
-  type LogLevel,
   type Member,
   type Millis,
   type Task,
@@ -21,6 +20,7 @@ import { Timer } from "../../runtime/timer.ts";
 import { failingRoutes, type FrontView, type MonitorState } from "../../monitoring/index.ts";
 import type { HandshakeQueue } from "../listen/handshake-queue.ts";
 import { BatchWindow } from "./batch-window.ts";
+import { FrontAccounts, type FrontAccountsHost } from "./front-accounts.ts";
 
 /** Longer than a member's restart, or the repair of a lost route. */
 const GRACE: Millis = 30_000;
@@ -28,16 +28,15 @@ const GRACE: Millis = 30_000;
 const CHECK_INTERVAL: Millis = 1000;
 /** The reasons are those of nats-server, and this is the nearest. */
 const REASON: ClosedState = "Route Removed";
+const SERVED = "A route to a JetStream member is up";
 
-interface FrontHost {
-  readonly options: Options;
+interface FrontHost extends FrontAccountsHost {
   readonly engine: Engine;
   readonly platform: Platform;
   readonly routes: { readonly dials: MonitorState["routeDials"] };
   readonly slices: { add(task: Task): void };
   readonly unauthenticated: { readonly handshakes: HandshakeQueue };
   readonly isStopping: boolean;
-  log(level: LogLevel, label: string, text: string): void;
 }
 
 const isIncomingLeaf = ({ leaf }: Link): boolean => leaf !== null && !leaf.solicited;
@@ -47,6 +46,7 @@ const hasJetStream = ({ routes }: Member): boolean =>
 
 export class Front {
   isCutOff = false;
+  readonly jwts: FrontAccounts;
   readonly #host: FrontHost;
   /** Null unless this server is a front. */
   #timer: Timer | null = null;
@@ -58,6 +58,7 @@ export class Front {
 
   constructor(host: FrontHost) {
     this.#host = host;
+    this.jwts = new FrontAccounts(host, () => this.#members.length > 0);
   }
 
   /** Null unless this server is a front. */
@@ -80,7 +81,8 @@ export class Front {
     if (isStopping || isFront(options) === (this.#timer !== null)) return;
     if (this.#timer !== null) {
       this.#resume(`${FRONT} is off`);
-      return this.stop();
+      this.stop();
+      return this.jwts.release();
     }
     this.#timer = new Timer(() => this.#check(), { clock: platform.clock, unref: true });
     this.#timer.every(CHECK_INTERVAL);
@@ -93,6 +95,7 @@ export class Front {
   stop(): void {
     this.#timer?.cancel();
     this.#batches?.stop();
+    this.jwts.stop();
     this.#timer = this.#batches = null;
     this.#accounts.clear();
   }
@@ -107,11 +110,14 @@ export class Front {
   }
 
   routeUp(): void {
-    if (this.#timer !== null && this.#isServed) this.#resume("A route to a JetStream member is up");
+    if (this.#timer === null) return;
+    this.jwts.routeUp();
+    if (this.#isServed) this.#resume(SERVED);
   }
 
   #check(): void {
-    if (this.#isServed) return this.routeUp();
+    this.jwts.check();
+    if (this.#isServed) return this.#resume(SERVED);
     const now = this.#host.platform.clock.now();
     this.#missingSince ??= now;
     if (this.isCutOff || now - this.#missingSince < GRACE) return;

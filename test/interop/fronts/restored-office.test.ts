@@ -27,8 +27,8 @@ for (const [kind, fronts] of CLUSTERS)
   test(`a restored office lifts no revocation in a cluster ${kind}`, { skip }, async (t) => {
     const fleet = await FrontedFleet.start(t, { fronts, devices: [] });
     const { site, members } = fleet;
-    const [first] = members;
-    ok(first);
+    const [first, second, third] = members;
+    ok(first && second && third);
     const admitted = (reader: string) => Promise.all(members.map((one) => admits(one, reader)));
     const revoke = (name: string) =>
       fleet.shell(`frond -s tls://${first.host}:${site.ports.port} fleet revoke acme ${name}`);
@@ -51,6 +51,13 @@ for (const [kind, fronts] of CLUSTERS)
     await first.healthy();
 
     await fleet.run("rm -r acme .data; tar -xf backup.tar");
+    // A silent member may have any revocation.
+    for (const member of [second, third]) member.running.child.kill("SIGSTOP");
+    const unheard = await revoke("wall");
+    for (const member of [second, third]) member.running.child.kill("SIGCONT");
+    match(unheard.text, /nothing was sent, because .*acme-hub-\d.* did not answer/);
+    equal(unheard.code, 1);
+
     const { code, text } = await revoke("wall");
     deepEqual(await admitted("board"), [true, false, false]);
     equal(code, 1, text);
@@ -59,4 +66,12 @@ for (const [kind, fronts] of CLUSTERS)
 
     await fleet.shell(/^ +(frond fleet revoke acme U\w+)$/m.exec(text)?.[1] ?? "false");
     for (const name of ["board", "wall"]) deepEqual(await admitted(name), [false, false, false]);
+
+    // A member that is down has no route, and gets no push.
+    await third.stop();
+    await revoke("pump-1");
+    const { account_detail } = await second.monitor(
+      `accountz?acc=${JSON.parse(site.read("acme/fleet.json")).account}`,
+    );
+    equal(Object.keys(account_detail.revoked_user).length, 4);
   });
