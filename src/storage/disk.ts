@@ -32,6 +32,9 @@ export class UnopenedFile extends StorageError {
 export const isBadSector = (error: unknown): error is StorageError =>
   isUnreadable(error) && !(error instanceof UnopenedFile);
 
+/** A sync has failed. Unlike after a failed write, the system may have dropped earlier writes. */
+export class FailedSync extends StorageError {}
+
 /** The place is set up wrongly, as with a missing permission or mount. Its files may be intact. */
 export class SetupError extends StorageError {
   constructor(message: string) {
@@ -144,8 +147,13 @@ export interface Disk {
   ): void;
   /** Until the file is synced, a power failure can bring the removed bytes back. */
   truncate(path: string, size: number): void;
-  /** Makes the completed writes to a file durable. */
+  /**
+   * Makes the completed writes to a file durable. After a failure, they can still be read for a while,
+   * but no later sync of this file stores them, in this process or another.
+   */
   sync(path: string, done: Completion): void;
+  /** Whether `read` returns bytes that a failed sync has kept from the device. It blocks the thread. */
+  hasDroppedWrites?(path: string): boolean;
   /** Like `sync`, but blocks the thread. Only the repair of a log uses it. */
   syncBlocking(path: string): void;
   /** Makes the entries of a folder durable, and the folder itself. */

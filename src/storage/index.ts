@@ -2,6 +2,8 @@
 export { ByteReader, ByteWriter, Copier, MalformedError, textOf, viewOf } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export {
+  FailedSync,
+  isUnreadable,
   isUntried,
   isBadSector,
   isItemFault,

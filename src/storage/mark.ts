@@ -5,6 +5,7 @@
  * - The last written sequence, so that the sequences of a lost tail are not assigned again.
  * - The first sequence and the end of the log, to count the records of an unreadable start or end.
  * - A copy of the vital notes, because one sector may hold all their other copies.
+ * - How far the log is known to be synced, so that a start need not ask the device about that part.
  * - On a full disk, the removals and notes that no segment has room for. The file is padded, and
  *   overwriting it needs no free space.
  */
@@ -13,6 +14,7 @@ import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
 import { type Completion, onDiskFailure, onHintFailure, startOrFail } from "./disk.ts";
 import { type LogOptions, LogState } from "./log-state.ts";
+import type { SyncedEnd } from "./losses/dropped-writes.ts";
 import { SECTOR_BYTES } from "./read/sectors.ts";
 import { eachRange, type Range } from "./removals.ts";
 import { MARK_FILE } from "./segment.ts";
@@ -24,6 +26,8 @@ const SEQ_BYTES = 12;
 const EXTENT_END = 32;
 /** The checksum and length of the backup, its version and its encryption flag end here. */
 const HEADER_BYTES = 42;
+/** The `SyncedEnd` and its checksum, which end the file. */
+const TRAILER_BYTES = 16;
 const MIN_PADDING = 1024;
 /**
  * The mark of a busy or empty queue may be this many records behind, because a queue may assign its
@@ -43,6 +47,8 @@ type Extent = readonly [firstSeq: number, segmentId: number, size: number];
 
 const NO_BACKUP: Backup = { usedSeq: 0, notes: new Map(), removed: [] };
 
+const NO_SYNCED_END: SyncedEnd = [0, 0, 0];
+
 const ignore = (): void => {};
 
 export class Mark {
@@ -50,6 +56,7 @@ export class Mark {
   seq = 0;
   extent: Extent = [0, 0, 0];
   backup = NO_BACKUP;
+  syncedEnd = NO_SYNCED_END;
   isWriting = false;
   /** A new stream gets no mark before its first sync has ended, so that a mark proves its creation. */
   isDeferred = false;
@@ -59,6 +66,7 @@ export class Mark {
   readonly #state: LogState;
   readonly #waiters: (() => void)[] = [];
   #size = 0;
+  #backupEnd = 0;
   #isEncrypted = false;
   #isBackupSynced = true;
 
@@ -81,11 +89,17 @@ export class Mark {
     if (!Number.isSafeInteger(seq) || seq < 0) return;
     this.seq = seq;
     if (bytes.length < HEADER_BYTES || bytes[40] !== VERSION) return;
+    const at = bytes.length - TRAILER_BYTES;
+    if (view.getInt32(at + 12, true) === xxh32(view, at, at + 12, VERSION)) {
+      const word = (offset: number): number => view.getUint32(at + offset, true);
+      this.syncedEnd = [word(0), word(4), word(8)];
+    }
     if (view.getInt32(28, true) === xxh32(view, 0, 28, 0)) {
       this.extent = [view.getFloat64(12, true), view.getUint32(20, true), view.getUint32(24, true)];
     }
     const end = HEADER_BYTES + view.getUint32(36, true);
     if (end > bytes.length || view.getInt32(32, true) !== xxh32(view, 36, end, 0)) return;
+    this.#backupEnd = end;
     const stored = bytes.subarray(HEADER_BYTES, end);
     this.#isEncrypted = bytes[41] === 1;
     const body = this.#isEncrypted ? this.#state.codec.cipher?.open(MARK_FILE, stored) : stored;
@@ -116,6 +130,18 @@ export class Mark {
   *catchUp(seq: number): Steps {
     while (this.isWriting) yield (done) => this.afterWrite(() => done(null));
     if (seq > this.seq) yield (done) => this.update(seq, true, () => done(null));
+  }
+
+  /** Notes how far the log is synced. This needs no sync, and errors are ignored: without it, a start only reads more. */
+  noteSynced(end: SyncedEnd, done = ignore): void {
+    const { disk } = this.#state;
+    const at = this.#size - TRAILER_BYTES;
+    const isKnown = end.every((value, i) => value === this.syncedEnd[i]);
+    if (isKnown || this.isWriting || this.backup === NO_BACKUP || at < this.#backupEnd)
+      return done();
+    const bytes = new Uint8Array(TRAILER_BYTES);
+    putTrailer(bytes, (this.syncedEnd = end));
+    this.#start((ended) => disk.write(this.#state.pathOf(MARK_FILE), at, bytes, ended), done);
   }
 
   /** Calls `then` if the disk takes a write of the mark. No other write may be in flight. */
@@ -188,12 +214,9 @@ export class Mark {
     view.setUint32(20, extent[1], true);
     view.setUint32(24, extent[2], true);
     view.setInt32(28, xxh32(view, 0, 28, 0), true);
-    this.isWriting = true;
     const write = (ended: Completion): void =>
       state.disk.write(state.pathOf(MARK_FILE), 0, bytes, ended);
-    startOrFail(write, (error) => {
-      this.isWriting = false;
-      for (const waiter of this.#waiters.splice(0)) state.host.after(0, waiter);
+    this.#start(write, (error) => {
       if (error !== null) return done(error);
       this.seq = seq;
       this.extent = extent;
@@ -202,6 +225,15 @@ export class Mark {
       this.#isEncrypted = state.codec.cipher !== null;
       this.#size = Math.max(this.#size, bytes.length);
       done(null);
+    });
+  }
+
+  #start(write: (ended: Completion) => void, done: Completion): void {
+    this.isWriting = true;
+    startOrFail(write, (error) => {
+      this.isWriting = false;
+      for (const waiter of this.#waiters.splice(0)) this.#state.host.after(0, waiter);
+      done(error);
     });
   }
 
@@ -220,7 +252,7 @@ export class Mark {
   /** The whole file, without the sequence and the extent. */
   #layOut(backup: Backup, padding: number): Uint8Array {
     const body = this.#encode(backup);
-    const end = HEADER_BYTES + body.length;
+    const end = (this.#backupEnd = HEADER_BYTES + body.length);
     const size = Math.ceil((end + padding) / SECTOR_BYTES) * SECTOR_BYTES;
     const bytes = new Uint8Array(Math.max(size, this.#size));
     const view = viewOf(bytes);
@@ -228,6 +260,8 @@ export class Mark {
     bytes.set([VERSION, this.#state.codec.cipher === null ? 0 : 1], 40);
     bytes.set(body, HEADER_BYTES);
     view.setInt32(32, xxh32(view, 36, end, 0), true);
+    if (end + TRAILER_BYTES <= bytes.length && this.syncedEnd !== NO_SYNCED_END)
+      putTrailer(bytes, this.syncedEnd);
     return bytes;
   }
 
@@ -245,6 +279,12 @@ export class Mark {
 /** The vital notes of a log that may not open, as far as its mark has them. */
 export const notesInMark = (options: LogOptions): Backup["notes"] =>
   new Mark(new LogState(options)).backup.notes;
+
+function putTrailer(bytes: Uint8Array, end: SyncedEnd): void {
+  const [view, at] = [viewOf(bytes), bytes.length - TRAILER_BYTES];
+  for (const [i, value] of end.entries()) view.setUint32(at + 4 * i, value, true);
+  view.setInt32(at + 12, xxh32(view, at, at + 12, VERSION), true);
+}
 
 function decodeBackup(body: ByteReader): Backup {
   const text = (): string => textOf(body.take(body.varint()));

@@ -105,3 +105,30 @@ class Card:
 
     def close(self):
         subprocess.run(["umount", "-q", "--lazy", self.path])
+
+
+class ThinCard(Card):
+    """A card whose free blocks have no storage yet. While the pool below it is full, the kernel fails to write them."""
+
+    def __init__(self, env, name="card"):
+        self.pool = Path(env.dir, name + "-pool").resolve()
+        self.pool.mkdir()
+        run("mount", "-t", "tmpfs", "-o", f"size={IMAGE_BYTES + (8 << 20)}", "pool", self.pool)
+        Path(env.dir, name + ".img").symlink_to(self.pool / "image")
+        super().__init__(env, name)
+        run("fallocate", f"--length={IMAGE_BYTES}", self.image)
+        run("fstrim", self.path)
+
+    def fail(self):
+        run("sync", "--file-system", self.path)
+        run("fstrim", self.path)
+        with contextlib.suppress(OSError), open(self.pool / "neighbour", "wb", buffering=0) as file:
+            while True:
+                file.write(bytes(4096))
+
+    def mend(self):
+        (self.pool / "neighbour").unlink()
+
+    def close(self):
+        super().close()
+        subprocess.run(["umount", "-q", "--lazy", self.pool])

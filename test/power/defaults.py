@@ -30,8 +30,8 @@ BACKLOG = 5000
 class Machine:
     """A server with a card of its own."""
 
-    def __init__(self, env, name, conf):
-        self.env, self.conf, self.card = env, conf, Card(env, name)
+    def __init__(self, env, name, conf, card=Card):
+        self.env, self.conf, self.card = env, conf, card(env, name)
         self.boot()
 
     def boot(self):

@@ -12,6 +12,7 @@ sys.path.append(str(Path(__file__).parent.parent / "conformance"))
 from card import isolate_mounts
 from cuts import CASES
 from defaults import DEFAULT_CASES
+from failed_syncs import FAILED_SYNC_CASES
 from figures import print_table
 from hub import HUB_CASES
 from lib import Env
@@ -36,7 +37,7 @@ def main():
 
     if args.only:
         return print_table(run_case, seed)
-    every = DEFAULT_CASES + CASES + HUB_CASES
+    every = DEFAULT_CASES + CASES + HUB_CASES + FAILED_SYNC_CASES
     chosen = [case for case in every if not args.k or any(word in case.__name__ for word in args.k)]
     cases = [Case(f"{case.__name__}, seed {seed}", partial(run_case, case, seed)) for case in chosen]
     return run_cases(cases, args.j, retries=0, verbose=True) if cases else "no case was found"

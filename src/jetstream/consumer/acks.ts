@@ -9,6 +9,7 @@ import {
   utf8ToLatin1,
   writeJson,
 } from "../../core/index.ts";
+import { FailedSync } from "../../storage/index.ts";
 import { newNuid } from "../base/advisories.ts";
 import { type Decode, duration, record } from "../base/codec.ts";
 import { NANOS_PER_MILLI } from "../base/constants.ts";
@@ -56,7 +57,9 @@ export class Acks {
     if (this.#replies.length === 0) return;
     const replies = this.#replies;
     this.#replies = [];
-    consumer.journal.commit(() => {
+    consumer.journal.commit((error) => {
+      // A failed write is repeated, and a reader must be able to empty a full disk.
+      if (error instanceof FailedSync) return;
       for (const reply of replies) send(bus, reply, NO_BODY);
     }, consumer.stream.options.syncsFirst);
   }

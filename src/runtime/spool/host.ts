@@ -1,5 +1,5 @@
 /** The spools' clock, log and scheduling, on the engine's port. */
-import { FeaturePort, type LogLevel, type Millis } from "../../core/index.ts";
+import { FeaturePort, type Link, type LogLevel, type Millis } from "../../core/index.ts";
 import type { SpoolHost } from "../../spool/index.ts";
 import type { SpoolServer } from "./slot.ts";
 
@@ -37,6 +37,11 @@ export class ServerSpoolHost implements SpoolHost {
 
   log(level: LogLevel, text: string): void {
     this.#server.log(level, "", text);
+  }
+
+  /** Closes a link whose messages could not be stored. */
+  fail(link: Link): void {
+    this.#server.engine.close(link, "Write Error");
   }
 
   defer(task: () => void): void {

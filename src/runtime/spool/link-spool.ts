@@ -331,7 +331,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   isSafe(link: Link | null, seq: number): boolean {
     const { spool } = this;
     const isOfSpool = this.isOfUplink && (link === null || link.leaf?.custody.isWanted === true);
-    if (!isOfSpool || this.#isDurable) return spool.isCommitted(seq);
+    // An MQTT client repeats what is not acknowledged. A PONG is also a sign of life, and cannot wait for good.
+    const keepsCopy = link === null || link.codec !== null || link.leaf?.custody.isWanted === true;
+    if (!isOfSpool || this.#isDurable) return spool.isCommitted(seq, keepsCopy);
     return spool.queue.count === 0 || spool.queue.log.index.next(0) > seq;
   }
 

@@ -25,7 +25,7 @@ export class SpoolScheduler {
    * link at each tick, so they must not wait for thousands of devices.
    */
   readonly #waiting = { remote: new Set<LinkSpool>(), leaf: new Set<LinkSpool>() };
-  readonly #pongs = new CommitPongs();
+  readonly #pongs = new CommitPongs((link) => this.#host.fail(link));
   readonly #timer: Timer;
   #isTicking = false;
   #leftInRound = 0;

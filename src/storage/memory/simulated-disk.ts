@@ -1,8 +1,9 @@
 /**
  * A disk for tests, with the faults of real ones: slow operations, no space or inodes, a read-only
- * mount, flipped bits, unreadable sectors, and power failures that tear writes and lose
- * unsynced sectors and names.
+ * mount, flipped bits, unreadable sectors, failed syncs that drop their sectors, and power failures
+ * that tear writes and lose unsynced sectors and names.
  */
+import { NO_BYTES } from "../bytes.ts";
 import { StorageError, type Completion, type ReadCompletion, type StorageHost } from "../disk.ts";
 import { MemoryDisk, MemoryFile } from "./memory-disk.ts";
 
@@ -41,7 +42,10 @@ export class SimulatedDisk extends MemoryDisk {
   writeDelay = 0;
   readDelay = 0;
   syncDelay = 1;
-  /** Fails each fsync of a file, as a dying device does. */
+  /**
+   * Fails each fsync of a file, as a dying device does. As on Linux, the unsynced sectors stay in the
+   * cache, also after `kill`, and no later sync stores them. As on ext4, overwriting them does not help.
+   */
   failsSyncs = false;
   /** `blockingReads` counts the calls of `read` while there is a `readDelay`. */
   readonly counts = { writes: 0, syncs: 0, blockingReads: 0 };
@@ -51,6 +55,8 @@ export class SimulatedDisk extends MemoryDisk {
   #nameChanges: NameChange[] = [];
   #durableContent = new WeakMap<MemoryFile, Uint8Array>();
   readonly #badPages = new WeakMap<MemoryFile, readonly number[]>();
+  /** The start of each sector that a failed sync has dropped. */
+  readonly #dropped = new WeakMap<MemoryFile, Set<number>>();
   #inFlight = new Set<{ file: MemoryFile; position: number; bytes: Uint8Array }>();
   /** Operations of a process that has crashed never complete. */
   #generation = 0;
@@ -108,6 +114,8 @@ export class SimulatedDisk extends MemoryDisk {
   override truncate(path: string, size: number): void {
     if (this.isReadOnly) throw readOnly();
     super.truncate(path, size);
+    const dropped = this.#dropped.get(this.existing(path));
+    for (const at of dropped ?? []) if (at + SECTOR_BYTES > size) dropped?.delete(at);
   }
 
   override write(path: string, position: number, bytes: Uint8Array, done: Completion): void {
@@ -133,17 +141,29 @@ export class SimulatedDisk extends MemoryDisk {
     const file = this.files.get(path);
     const content = file === undefined ? null : contentOf(file);
     this.#later(this.syncDelay, () => {
-      if (this.failsSyncs) return done(new StorageError("io", "input/output error"));
-      if (file !== undefined && content !== null) this.#durableContent.set(file, content);
-      done(null);
+      if (file !== undefined && content !== null) this.#writeBack(file, content);
+      done(this.failsSyncs ? new StorageError("io", "input/output error") : null);
     });
   }
 
   override syncBlocking(path: string): void {
     this.counts.syncs++;
-    if (this.failsSyncs) throw new StorageError("io", "input/output error");
     const file = this.existing(path);
-    this.#durableContent.set(file, contentOf(file));
+    this.#writeBack(file, contentOf(file));
+    if (this.failsSyncs) throw new StorageError("io", "input/output error");
+  }
+
+  hasDroppedWrites(path: string): boolean {
+    const file = this.files.get(path);
+    return file !== undefined && (this.#dropped.get(file)?.size ?? 0) > 0;
+  }
+
+  /** The system evicts the sectors that failed syncs have dropped, so reads return what the device has. */
+  evictDropped(): void {
+    for (const file of this.files.values()) {
+      file.write(0, this.#withoutDropped(file, contentOf(file)));
+      this.#dropped.delete(file);
+    }
   }
 
   override syncFolder(folder: string, done: Completion): void {
@@ -211,9 +231,29 @@ export class SimulatedDisk extends MemoryDisk {
     this.#durableNames = new Map(this.files);
   }
 
+  #writeBack(file: MemoryFile, content: Uint8Array): void {
+    if (!this.failsSyncs)
+      return void this.#durableContent.set(file, this.#withoutDropped(file, content));
+    const durable = this.#durableContent.get(file);
+    const dropped = this.#dropped.get(file) ?? new Set();
+    for (let at = 0; at < content.length; at++)
+      if (content[at] !== durable?.[at]) dropped.add(at - (at % SECTOR_BYTES));
+    this.#dropped.set(file, dropped);
+  }
+
+  /** Puts the device's version of each dropped sector into `content`. */
+  #withoutDropped(file: MemoryFile, content: Uint8Array): Uint8Array {
+    const durable = this.#durableContent.get(file) ?? NO_BYTES;
+    for (const at of this.#dropped.get(file) ?? []) {
+      const sector = content.subarray(at, at + SECTOR_BYTES).fill(0);
+      sector.set(durable.subarray(at, at + sector.length));
+    }
+    return content;
+  }
+
   #survivor(file: MemoryFile): MemoryFile {
-    const before = this.#durableContent.get(file) ?? new Uint8Array(0);
-    const after = contentOf(file);
+    const before = this.#durableContent.get(file) ?? NO_BYTES;
+    const after = this.#withoutDropped(file, contentOf(file));
     const sizes = [
       before.length,
       after.length,

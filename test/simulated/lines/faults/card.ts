@@ -9,7 +9,15 @@ const { NodeDisk } = await import("../../../../src/storage/node/index.ts");
 const { UnopenedFile, readFile, SimulatedDisk, StorageError } =
   await import("../../../../src/storage/index.ts");
 
-const BLOCKING = ["list", "size", "read", "truncate", "syncBlocking", "rename"] as const;
+const BLOCKING = [
+  "list",
+  "size",
+  "read",
+  "truncate",
+  "syncBlocking",
+  "hasDroppedWrites",
+  "rename",
+] as const;
 const COMPLETING = ["readInBackground", "write", "sync", "syncFolder", "remove"] as const;
 export type Operation = (typeof BLOCKING)[number] | (typeof COMPLETING)[number];
 
