@@ -88,7 +88,7 @@ const LARGE_PAYLOAD_TEXT =
 const JS_DOMAIN_TEXT =
   "The option `default_js_domain` is a temporary backwards compatibility measure and will be removed";
 
-/** The feature flags of nats-server 2.15.3, with their defaults. */
+/** The feature flags of nats-server, with their defaults. */
 const FEATURES: ReadonlyMap<string, boolean> = new Map([
   ["js_ack_fc_v2", false],
   ["js_api_reply_v2", false],

@@ -1,26 +1,14 @@
-/**
- * ML-DSA logins, `allowed_algorithms` and `max_connect_line`. The same cases run against
- * nats-server 2.15.4 where `scripts/checks/reference.mjs --newest` has built it.
- */
+/** ML-DSA logins, `allowed_algorithms` and `max_connect_line`, on Frond and on nats-server. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { encodeChecked } from "../../../src/core/bytes/base32.ts";
-import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Key } from "../../unit/auth/fixtures.ts";
 import { MlDsaKey } from "../../unit/auth/ml-dsa-keys.ts";
 import { UNLIMITED, userToken } from "../../unit/auth/tokens.ts";
-import { frondServer, type Program, ServerUnderTest } from "../servers.ts";
-import { referencePath } from "../../support/reference.ts";
+import { frondServer, natsServer, ServerUnderTest, skipWithout } from "../servers.ts";
 import { dialPlain, logged, start } from "../../unit/server/peers.ts";
-
-const hasMlDsa = new NodeCrypto().mlDsa !== undefined;
-const withMlDsa = { skip: !hasMlDsa && "this Node has no ML-DSA" };
-const newest = referencePath("nats-server 2.15.4");
-const SERVERS: Program[] = [frondServer];
-if (newest !== null) SERVERS.push({ name: "nats-server 2.15.4", command: [newest], missing: "" });
 
 const CLIENT = "NATS client auth nonce v1";
 const USER = { type: "user", subs: -1, data: -1, payload: -1 };
@@ -59,89 +47,90 @@ function credsOf(jwt: string, seed: string): string {
   return path;
 }
 
-for (const kind of SERVERS) {
+for (const kind of [frondServer, natsServer]) {
+  const needs = { skip: skipWithout(kind) };
+  test(`${kind.name} follows an ML-DSA chain of trust, and refuses forgeries`, needs, async (t) => {
+    const [operator, delegate] = [new MlDsaKey("operator", 87), new MlDsaKey("operator", 65)];
+    const [account, signer] = [new MlDsaKey("account"), new MlDsaKey("account")];
+    const [stranger, forged] = [new MlDsaKey("account"), new MlDsaKey("account")];
+    const [ann, revoked, classical] = [
+      new MlDsaKey("user", 65),
+      new MlDsaKey("user"),
+      new Key("user"),
+    ];
+    const [moved, oldSigner] = [new Key("account"), new Key("account")];
+    const config = operatorConfig(
+      operator,
+      { signing_keys: [delegate.public] },
+      {
+        [account.id]: delegate.issue(account, {
+          ...ACCOUNT,
+          signing_keys: [signer.public, oldSigner.public],
+          revocations: { [revoked.id]: 2 },
+        }),
+        [moved.public]: operator.issue(moved.public, { ...ACCOUNT, public_key: stranger.public }),
+        [forged.id]: new MlDsaKey("operator").issue(forged, ACCOUNT),
+      },
+    );
+    const port = await (await ServerUnderTest.start(t, kind, config)).clientPort();
+    const of = (name: string) => ({ ...USER, issuer_account: name });
+    const cases = {
+      "the account's key": [true, withJwt(account.issue(ann, USER), ann)],
+      "a signing key": [true, withJwt(signer.issue(ann, of(account.id)), ann)],
+      "an Ed25519 user": [true, withJwt(account.issue(classical.public, USER), classical)],
+      "a moved account's new key": [true, withJwt(stranger.issue(ann, of(moved.public)), ann)],
+      "a moved account's old key": [false, withJwt(userToken(moved, classical.public), classical)],
+      "a forged user": [false, withJwt(stranger.issue(ann, USER, account.id), ann)],
+      "a forged bearer": [
+        false,
+        withJwt(stranger.issue(ann, { ...USER, bearer_token: true }, account.id), ann),
+      ],
+      "an untrusted account": [false, withJwt(forged.issue(ann, USER), ann)],
+      "a revoked user": [false, withJwt(account.issue(revoked, USER), revoked)],
+      "another user's signature": [false, withJwt(account.issue(ann, USER), revoked)],
+      "a leaf's signature": [
+        false,
+        withJwt(account.issue(ann, USER), ann, "NATS leaf auth nonce v1"),
+      ],
+      "a key that is not the subject's": [
+        false,
+        withJwt(account.issue(ann.id, { ...USER, public_key: revoked.public }), revoked),
+      ],
+      "an Ed25519 issuer of an ML-DSA user": [
+        false,
+        withJwt(userToken(oldSigner, ann.id, { ...of(account.id), public_key: ann.public }), ann),
+      ],
+    } as const;
+    for (const [name, [isAdmitted, login]] of Object.entries(cases))
+      assert.equal((await logIn(t, port, login)) !== null, isAdmitted, name);
+  });
+
   test(
-    `${kind.name} follows an ML-DSA chain of trust, and refuses forgeries`,
-    withMlDsa,
+    `${kind.name} shows the algorithms of its keys and the limit of CONNECT in /varz`,
+    needs,
     async (t) => {
-      const [operator, delegate] = [new MlDsaKey("operator", 87), new MlDsaKey("operator", 65)];
-      const [account, signer] = [new MlDsaKey("account"), new MlDsaKey("account")];
-      const [stranger, forged] = [new MlDsaKey("account"), new MlDsaKey("account")];
-      const [ann, revoked, classical] = [
-        new MlDsaKey("user", 65),
-        new MlDsaKey("user"),
-        new Key("user"),
-      ];
-      const [moved, oldSigner] = [new Key("account"), new Key("account")];
       const config = operatorConfig(
-        operator,
-        { signing_keys: [delegate.public] },
-        {
-          [account.id]: delegate.issue(account, {
-            ...ACCOUNT,
-            signing_keys: [signer.public, oldSigner.public],
-            revocations: { [revoked.id]: 2 },
-          }),
-          [moved.public]: operator.issue(moved.public, { ...ACCOUNT, public_key: stranger.public }),
-          [forged.id]: new MlDsaKey("operator").issue(forged, ACCOUNT),
-        },
+        new MlDsaKey("operator", 87),
+        { signing_keys: [new MlDsaKey("operator", 65).public] },
+        {},
       );
-      const port = await (await ServerUnderTest.start(t, kind, config)).clientPort();
-      const of = (name: string) => ({ ...USER, issuer_account: name });
-      const cases = {
-        "the account's key": [true, withJwt(account.issue(ann, USER), ann)],
-        "a signing key": [true, withJwt(signer.issue(ann, of(account.id)), ann)],
-        "an Ed25519 user": [true, withJwt(account.issue(classical.public, USER), classical)],
-        "a moved account's new key": [true, withJwt(stranger.issue(ann, of(moved.public)), ann)],
-        "a moved account's old key": [
-          false,
-          withJwt(userToken(moved, classical.public), classical),
-        ],
-        "a forged user": [false, withJwt(stranger.issue(ann, USER, account.id), ann)],
-        "a forged bearer": [
-          false,
-          withJwt(stranger.issue(ann, { ...USER, bearer_token: true }, account.id), ann),
-        ],
-        "an untrusted account": [false, withJwt(forged.issue(ann, USER), ann)],
-        "a revoked user": [false, withJwt(account.issue(revoked, USER), revoked)],
-        "another user's signature": [false, withJwt(account.issue(ann, USER), revoked)],
-        "a leaf's signature": [
-          false,
-          withJwt(account.issue(ann, USER), ann, "NATS leaf auth nonce v1"),
-        ],
-        "a key that is not the subject's": [
-          false,
-          withJwt(account.issue(ann.id, { ...USER, public_key: revoked.public }), revoked),
-        ],
-        "an Ed25519 issuer of an ML-DSA user": [
-          false,
-          withJwt(userToken(oldSigner, ann.id, { ...of(account.id), public_key: ann.public }), ann),
-        ],
-      } as const;
-      for (const [name, [isAdmitted, login]] of Object.entries(cases))
-        assert.equal((await logIn(t, port, login)) !== null, isAdmitted, name);
+      const varzOf = async (text: string) => {
+        const server = await ServerUnderTest.start(t, kind, `${text}http: "127.0.0.1:-1"`);
+        const [, address] = await server.said(/http monitor on (\S+)/);
+        const varz = (await (await fetch(`http://${address}/varz`)).json()) as Record<
+          string,
+          unknown
+        >;
+        return [varz["key_algorithms"], varz["max_connect_line"]];
+      };
+      assert.deepEqual(await varzOf(LISTEN), [["ed25519"], 4096]);
+      // Under an ML-DSA operator, only Frond keeps an Ed25519 key of its own.
+      const own = kind === frondServer ? ["ed25519"] : [];
+      assert.deepEqual(await varzOf(config), [["ML-DSA-65", "ML-DSA-87", ...own], 65_536]);
     },
   );
 
-  test(`${kind.name} lists the algorithms of its keys in /varz`, async (t) => {
-    const config = hasMlDsa
-      ? operatorConfig(
-          new MlDsaKey("operator", 87),
-          { signing_keys: [new MlDsaKey("operator", 65).public] },
-          {},
-        )
-      : LISTEN;
-    const server = await ServerUnderTest.start(t, kind, `${config}http: "127.0.0.1:-1"`);
-    const [, address] = await server.said(/http monitor on (\S+)/);
-    const varz = (await (await fetch(`http://${address}/varz`)).json()) as Record<string, unknown>;
-    // Under an ML-DSA operator, only Frond keeps an Ed25519 key of its own.
-    const own = !hasMlDsa || kind === frondServer ? ["ed25519"] : [];
-    const expected = [...(hasMlDsa ? ["ML-DSA-65", "ML-DSA-87"] : []), ...own];
-    const isShown = hasMlDsa || kind !== frondServer;
-    assert.deepEqual(varz["key_algorithms"], isShown ? expected : undefined);
-  });
-
-  test(`${kind.name} verifies ML-DSA activations with the exporter's key`, withMlDsa, async (t) => {
+  test(`${kind.name} verifies ML-DSA activations with the exporter's key`, needs, async (t) => {
     const [operator, ann] = [new MlDsaKey("operator"), new MlDsaKey("user")];
     const [exporter, importer] = [new MlDsaKey("account"), new MlDsaKey("account")];
     const imports = Object.entries({ forged: importer, real: exporter }).map(([name, key]) => {
@@ -168,7 +157,7 @@ for (const kind of SERVERS) {
     assert.deepEqual((await reader.until(/by\.real/)).match(/by\.\w+/g), ["by.real"]);
   });
 
-  test(`a leaf logs in at ${kind.name} with ML-DSA credentials or a seed`, withMlDsa, async (t) => {
+  test(`a leaf logs in at ${kind.name} with ML-DSA credentials or a seed`, needs, async (t) => {
     const [operator, account] = [new MlDsaKey("operator"), new MlDsaKey("account")];
     const device = new MlDsaKey("user", 87);
     const hubs = [
@@ -191,7 +180,7 @@ for (const kind of SERVERS) {
 
   test(
     `${kind.name} takes an auth callout's ML-DSA answer only from its issuer`,
-    withMlDsa,
+    needs,
     async (t) => {
       const [issuer, forger] = [new MlDsaKey("account"), new MlDsaKey("account")];
       const callout = `auth_callout { issuer: "${issuer.public}", auth_users: [auth] }`;
@@ -222,15 +211,19 @@ for (const kind of SERVERS) {
     },
   );
 
-  test(`${kind.name} limits CONNECT by max_connect_line, and other lines as before`, async (t) => {
-    const config = `${LISTEN}max_connect_line: 8000`;
-    const port = await (await ServerUnderTest.start(t, kind, config)).clientPort();
-    assert.equal(await logIn(t, port, () => ({ name: "n".repeat(8000) })), null);
-    const peer = await logIn(t, port, () => ({ name: "n".repeat(7000) }));
-    assert.ok(peer !== null);
-    peer.send(`SUB ${"s".repeat(5000)} 1\r\n`);
-    await peer.until(/maximum control line exceeded/i);
-  });
+  test(
+    `${kind.name} limits CONNECT by max_connect_line, and other lines as before`,
+    needs,
+    async (t) => {
+      const config = `${LISTEN}max_connect_line: 8000`;
+      const port = await (await ServerUnderTest.start(t, kind, config)).clientPort();
+      assert.equal(await logIn(t, port, () => ({ name: "n".repeat(8000) })), null);
+      const peer = await logIn(t, port, () => ({ name: "n".repeat(7000) }));
+      assert.ok(peer !== null);
+      peer.send(`SUB ${"s".repeat(5000)} 1\r\n`);
+      await peer.until(/maximum control line exceeded/i);
+    },
+  );
 }
 
 test("a reload of allowed_algorithms ends and refuses the logins that it excludes", async (t) => {
@@ -257,20 +250,4 @@ test("a reload of allowed_algorithms ends and refuses the logins that it exclude
     start(t, { allowedAlgorithms: ["ml-dsa-44"] }),
     /unsupported algorithm "ml-dsa-44"/,
   );
-});
-
-test("without ML-DSA, the errors name the runtime", { skip: hasMlDsa }, async (t) => {
-  const needs = /ML-DSA keys and JWTs are not supported in this runtime/;
-  const nkey = encodeChecked(Uint8Array.of(0xa3, 0xe1, 0xa0, ...new Uint8Array(1312)));
-  await assert.rejects(start(t, { authorization: { users: [{ nkey }] } }), needs);
-  const header = Buffer.from('{"typ":"JWT","alg":"ML-DSA-44"}').toString("base64url");
-  await assert.rejects(
-    start(t, { operator: [`${header}.e30.AA`], resolver: { type: "memory" } }),
-    needs,
-  );
-  const seed = encodeChecked(Uint8Array.of(0x95, 0x1f, 0x0d, 0, ...new Uint8Array(32)));
-  const remotes = [
-    { url: "nats-leaf://127.0.0.1:1", credentials: credsOf("a.b.c", seed), disabled: true },
-  ];
-  await logged((await start(t, { leafnodes: { remotes } })).log, needs);
 });
