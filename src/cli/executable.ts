@@ -72,7 +72,7 @@ export function runCommand(command: string): void {
 
 function readAsset(name: string): Buffer | null {
   try {
-    return Buffer.from(getRawAsset(name) as ArrayBuffer);
+    return Buffer.from(getRawAsset(name));
   } catch {
     return null;
   }

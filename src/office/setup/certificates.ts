@@ -129,7 +129,7 @@ const nameOf = (commonName: string): x509.Name =>
 
 function newKey(): string {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: ALGORITHM.namedCurve });
-  return String(privateKey.export({ type: "pkcs8", format: "pem" }));
+  return privateKey.export({ type: "pkcs8", format: "pem" });
 }
 
 async function readKeys(folder: FleetFolder, file: string): Promise<webcrypto.CryptoKeyPair> {

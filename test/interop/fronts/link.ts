@@ -29,7 +29,7 @@ export class RawLink {
     const { nonce } = JSON.parse(String(info).slice("INFO ".length));
     const link = new RawLink(connectTls({ socket: plain, host, ca: site.read("acme/ca.pem") }));
     t.after(() => link.socket.destroy());
-    const login = { ...authenticate(nonce), name, remote_account: "$G", headers: true };
+    const login = { ...(await authenticate(nonce)), name, remote_account: "$G", headers: true };
     await link.send(`CONNECT ${JSON.stringify({ ...login, isolate: true })}\r\n`);
     return link;
   }

@@ -76,7 +76,7 @@ export function issue(request: CertificateRequest): Certificate {
     subject,
     keys,
     cert: `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`,
-    key: keys.privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
+    key: keys.privateKey.export({ type: "pkcs8", format: "pem" }),
   };
 }
 

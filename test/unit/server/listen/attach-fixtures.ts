@@ -10,7 +10,11 @@ export function operatorUser(): {
   const [user, other] = [createUser(), createUser()];
   const publicKey = user.getPublicKey();
   const forge = nkeyAuthenticator(other.getSeed());
-  const forger: Authenticator = (nonce) => ({ sig: "", ...forge(nonce), nkey: publicKey });
+  const forger: Authenticator = async (nonce) => ({
+    sig: "",
+    ...(await forge(nonce)),
+    nkey: publicKey,
+  });
   return {
     publicKey,
     signer: nkeyAuthenticator(user.getSeed()),
