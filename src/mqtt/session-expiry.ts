@@ -148,7 +148,7 @@ export class SessionExpiry {
     return closed === null && this.#isOwn(stored) && !isOfThisRun;
   }
 
-  /** A record of 1.1.0 names no server. Without links, no other server can have written it. */
+  /** A record from before 2.0.0 names no server. Without links, no other server can have written it. */
   #isOwn({ header }: StoredMessage): boolean {
     const server = writerOf(header)?.server;
     const { writer, context } = this.#store;

@@ -27,7 +27,7 @@ export const PACK = 7;
 export const ERASED = 8;
 
 /**
- * A filler is unused space: a COMMIT frame that completes no group, which every release skips. Its
+ * A filler is unused space: a COMMIT frame that completes no group. Its
  * body is a zero, this version, and more zeros. It is longer than the body of any other COMMIT.
  */
 export const FILLER_VERSION = 1;

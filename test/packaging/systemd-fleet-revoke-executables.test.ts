@@ -1,6 +1,6 @@
 /**
- * Revokes and replaces devices of a fleet that the package of 1.1.0 has created, under a real systemd. The tests
- * share the machines and run in order. The devices keep 1.1.0, and the office is a user on the hub's machine.
+ * Revokes and replaces devices of a fleet that the previous release's package has created, under a real systemd. The tests
+ * share the machines and run in order. The devices keep that release, and the office is a user on the hub's machine.
  */
 import { equal, match } from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -22,7 +22,7 @@ import {
   textOf,
 } from "./debian-fleet.ts";
 import { cannotBoot, type DebianMachine } from "./debian-machine.ts";
-import { ROOT } from "../upgrade/release/releases.ts";
+import { PREVIOUS_RELEASE, ROOT } from "../upgrade/release/releases.ts";
 
 const RECIPE = /^## Replace a lost device\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0];
 const lineWith = (words: string): string =>
@@ -46,14 +46,14 @@ async function isAdmitted(machine: DebianMachine): Promise<boolean> {
   return code === 0;
 }
 
-/** The package of 1.1.0 is `/frond.deb`. */
+/** The previous release's package is `/frond.deb`. */
 const changeHubTo = (file: string): Promise<string> =>
   on(hub, `dpkg --force-confold --install ${file}; systemctl restart frond`);
 
-describe("a fleet of 1.1.0 under systemd", { skip: cannotBoot(), timeout: 2_400_000 }, () => {
+describe("an earlier fleet under systemd", { skip: cannotBoot(), timeout: 2_400_000 }, () => {
   before(async () => {
     const script = join(ROOT, "scripts/package/released-package.mjs");
-    const { stdout } = await promisify(execFile)(process.execPath, [script, "1.1.0"]);
+    const { stdout } = await promisify(execFile)(process.execPath, [script, PREVIOUS_RELEASE]);
     await bootMachines(stdout.trim());
     copyFileSync(PACKAGE, join(hub.root, "new.deb"));
     await office("frond fleet create acme --hub hub.example.com");

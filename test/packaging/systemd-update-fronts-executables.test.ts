@@ -172,7 +172,7 @@ describe("the update of a fleet with fronts", { skip, timeout: 2_400_000 }, () =
     doesNotMatch(await office(CREATE), /warning/i);
   });
 
-  test("one front updates, gets the members' domain, and works beside an old one", async () => {
+  test("one front updates, keeps the members' domain, and works beside an old one", async () => {
     await followOnFront(first, UPDATE_FRONT);
     await assertRuns(first, NEW);
     match(await domainOf(first.machine), /domain: hub/);

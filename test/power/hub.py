@@ -269,12 +269,13 @@ def hub_survives_a_start_with_a_wrong_date(env, _rng):
 
 
 def generated_device_keeps_readings_after_one_push(env, _rng):
-    """Without the line, the file is that of 1.1.0. The device is not restarted for the change."""
+    """The first push sets intervals, and the second removes them. The device is not restarted for the change."""
     fleet = Fleet(env, folder="hub", device_folder="card/pump")
     conf = Path(env.dir, "acme/device.conf")
     generated = conf.read_text()
     fleet.start_device()
-    for text in (generated.replace("# frond: default sync", ""), generated):
+    intervals = generated.replace("batch: true", "batch: true, sync: 5s").replace("domain: device", "domain: device, sync_interval: 5s")
+    for text in (intervals, generated):
         conf.write_text(text)
         fleet.frond("fleet push acme pump")
     fleet.hub.stop()

@@ -1,14 +1,11 @@
 /**
- * One `device.conf` serves a fleet's devices of this release and of 1.1.0, also after a rollback.
- * 1.1.0 syncs only every 2 minutes unless the file has an interval, but here an interval turns the
- * safe default off. 1.1.0 refuses each unknown option, so only a comment can tell the two apart.
+ * Reads a line of the `device.conf` that 2.0.0 has generated. That file has two sync intervals, which
+ * were meant only for older devices. Without this reader, they would turn the safe default off.
  */
 import type { ConfigValue } from "./value.ts";
 
 /** In a file with this line, a spool's `sync: 5s` and JetStream's `sync_interval: 5s` count as not written. */
-export const DEFAULT_SYNC_LINE = "# frond: default sync";
-
-const LINE = new RegExp(`^${DEFAULT_SYNC_LINE}\\s*$`, "m");
+const LINE = /^# frond: default sync\s*$/m;
 
 export const asksForDefaultSync = (text: string): boolean => LINE.test(text);
 

@@ -22,8 +22,6 @@ export interface SensorSummary {
   readonly last_reading_age: number | null;
   /** When the hub last stored a reading, which the device was online to send. */
   readonly last_stored?: string | undefined;
-  /** Scripts may read this field of `ls --silent --json`. */
-  readonly is_spare: false;
   readonly silent_sensors: number;
   /** The few that fell silent most recently, without the device's prefix. */
   readonly silent_subjects: readonly string[];

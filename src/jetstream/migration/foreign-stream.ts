@@ -66,13 +66,6 @@ export class ForeignStream {
     return this.#disk.size(`${this.folder}/meta.inf`) > 0 || this.bytes > 0;
   }
 
-  /** Whether a nats-server before 2.10 has written the stream. */
-  get hasBlockIndexes(): boolean {
-    return this.blocks.some(
-      ({ number }) => this.#disk.size(`${this.folder}/${indexOf(number)}`) > 0,
-    );
-  }
-
   /** Throws a `MalformedError` if the stream cannot be imported. */
   readMeta(): StreamMeta {
     if (this.#disk.size(`${this.folder}/meta.key`) >= 0)

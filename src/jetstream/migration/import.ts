@@ -157,8 +157,7 @@ const readablePart = (name: string): string => folderName(name).replace(/-\w+$/,
 
 /**
  * A receipt keeps a stream from being imported again after it was deleted in Frond. It holds the
- * state of the original's last block, so that later writes by nats-server are noticed. Without the second
- * receipt, a rollback to 1.1.0 would apply the indexes of a nats-server before 2.10 to the copy again.
+ * state of the original's last block, so that later writes by nats-server are noticed.
  */
 function* importOnce(
   disk: Disk,
@@ -178,8 +177,6 @@ function* importOnce(
   else if (existing.store?.meta !== encodeStreamMeta(meta)) {
     host.log("warn", `  ${place} is not imported, because stream '${stream.label}' already exists`);
   }
-  if (existing === undefined && stream.hasBlockIndexes)
-    yield* replaceFile(disk, `${path}.idx`, utf8Bytes(fingerprint));
   try {
     yield* replaceFile(disk, path, utf8Bytes(fingerprint));
   } catch (error) {

@@ -140,7 +140,7 @@ async function commands(t: TestContext, o: Office, hub: string): Promise<void> {
   match(await run(0, "ls a --silent 1h --ignore boiler/dead"), /No device matches/);
   await plant(o, 1, () => ["c.test", stamped(ago(2 * DAY), 1)]);
   match(await run(0, "ls c --silent 1h --ignore telemetry.c.>"), /No device matches/);
-  match(await run(1, "ls c --silent 1h --json"), /"is_spare": false/);
+  match(await run(1, "ls c --silent 1h --json"), /"last_reading_age": \d/);
   match(await run(1, "ls c --silent 1h --ignore boiler.>"), /^c /m);
   match(await run(1, "ls --ignore x"), /--ignore needs --silent/);
   match(await run(0, "ls b --silent 1h"), /No device matches/);

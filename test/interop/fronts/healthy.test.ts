@@ -1,5 +1,5 @@
 /** A healthy fleet shows no problem, even if it differs from a newly generated one. */
-import { ok } from "node:assert/strict";
+import { fail, ok } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -13,11 +13,12 @@ import { Watch } from "./watch.ts";
 
 const skip = skipWithout(natsServer, promtool);
 
-/** Builds a release from the git history, unless that build exists. */
-function released(version: string): Program {
-  const { commit } = JSON.parse(
+/** Builds the previous release from the git history, unless that build exists. */
+function previousRelease(): Program {
+  const releases: Record<string, { commit: string }> = JSON.parse(
     readFileSync(repoPath("test/upgrade/release/releases.json"), "utf8"),
-  )[version];
+  );
+  const [version, { commit }] = Object.entries(releases).at(-1) ?? fail("no release is recorded");
   const id = execFileSync("git", ["rev-parse", commit], { cwd: repoPath("."), encoding: "utf8" });
   const script = `import { commitSide } from "${pathToFileURL(repoPath("bench/lib/servers.mjs")).href}";
     commitSide("${commit}", process.execPath, []);`;
@@ -26,28 +27,32 @@ function released(version: string): Program {
   return { name: `frond ${version}`, command: [process.execPath, server], missing: "" };
 }
 
-test("with a front of 1.1.0, an edited hub.conf and a revocation", { skip }, async (t) => {
-  const former = released("1.1.0");
-  const prepare = ({ site, members, fronts: [old] }: FrontedFleet): void => {
-    ok(old);
-    old.program = former;
-    // The members then tell the office neither their number nor that they have fronts.
-    site.edit("acme/hub.conf", /^(client_advertise|server_tags):.*\n/gm, "");
-    site.edit("acme/hub.conf", "cluster {", "cluster {\n  no_advertise: true");
-    site.run("frond fleet create acme");
-    for (const member of members) member.install();
-  };
-  const fleet = await FrontedFleet.start(t, { devices: ["pump-1"], prepare });
-  await fleet.run(`frond fleet issue acme pump-2
+test(
+  "with a front of the previous release, an edited hub.conf and a revocation",
+  { skip },
+  async (t) => {
+    const former = previousRelease();
+    const prepare = ({ site, members, fronts: [old] }: FrontedFleet): void => {
+      ok(old);
+      old.program = former;
+      // The members then tell the office neither their number nor that they have fronts.
+      site.edit("acme/hub.conf", /^(client_advertise|server_tags):.*\n/gm, "");
+      site.edit("acme/hub.conf", "cluster {", "cluster {\n  no_advertise: true");
+      site.run("frond fleet create acme");
+      for (const member of members) member.install();
+    };
+    const fleet = await FrontedFleet.start(t, { devices: ["pump-1"], prepare });
+    await fleet.run(`frond fleet issue acme pump-2
     frond fleet revoke acme pump-2
     frond --context acme fleet forget pump-2`);
-  const watch = await Watch.start(fleet);
-  // Longer than a replica may be silent. The streams are idle meanwhile.
-  await sleep(12_000);
-  await watch.staysClear();
+    const watch = await Watch.start(fleet);
+    // Longer than a replica may be silent. The streams are idle meanwhile.
+    await sleep(12_000);
+    await watch.staysClear();
 
-  const [old] = fleet.fronts;
-  ok(old);
-  await old.stop();
-  await watch.shows("front_missing", old);
-});
+    const [old] = fleet.fronts;
+    ok(old);
+    await old.stop();
+    await watch.shows("front_missing", old);
+  },
+);

@@ -134,7 +134,7 @@ test("a write that the device has dropped does not hide the synced records after
   deepEqual([it.texts(), it.log.lost.seqs], [[...texts, "kept"], [201]]);
 });
 
-test("a filler's header before intact frames is cleared, because 1.1.0 would skip them", () => {
+test("a filler's header in place of a missing write hides neither the intact frames nor later records", () => {
   const { it, texts, path, size } = busyLog();
   const before = contentOf(it, path).subarray(size, size + 120);
   it.append("missing".padEnd(100), "arrived");
@@ -142,7 +142,6 @@ test("a filler's header before intact frames is cleared, because 1.1.0 would ski
   it.crash(() => overwrite(it, path, size, before));
   syncEach(it, ["synced"]);
   it.crash(() => it.disk.powerOff());
-  deepEqual(Buffer.from(contentOf(it, path).subarray(size, size + 20)), Buffer.alloc(20));
   deepEqual([it.texts(), it.log.lost.seqs], [[...texts, "arrived", "synced"], [201]]);
 });
 

@@ -18,61 +18,8 @@ interface Rise {
   readonly reason: string;
 }
 
-/** The rises of a default hub that syncs first. Its bytes include the space that it reserves for cheap syncs. */
-function syncsFirst(workload: string, syncs: number, bytes: number, reason: string): Rise[] {
-  const limits = {
-    [`hub ${BEFORE_STOP}`]: syncs,
-    "hub syncs": syncs,
-    "hub bytes written": bytes,
-  };
-  return Object.entries(limits).map(([count, upTo]) => ({
-    since: "1.1.0",
-    workload,
-    count,
-    upTo,
-    reason,
-  }));
-}
-
-/** How many readings of a backlog share a sync depends on the speed of the disk. */
-const BACKLOG = "The leaf deletes the readings that the hub acknowledges, so the hub syncs them.";
-
-const INTENDED_RISES: readonly Rise[] = [
-  syncsFirst(
-    "a stream, a restart and a reader",
-    1100,
-    900_000,
-    "Each of 500 publishes and 500 confirmed acks waits for a sync.",
-  ),
-  syncsFirst(
-    "200 retained MQTT messages at QoS 1",
-    440,
-    250_000,
-    "Each PUBACK waits for a sync of the retained and of the queued message.",
-  ),
-  syncsFirst(
-    "slow readings with sync: always",
-    25,
-    8000,
-    "The hub syncs each of 10 readings before it acknowledges it.",
-  ),
-  syncsFirst("a backlog of 2,000 readings", 300, 600_000, BACKLOG),
-  syncsFirst("a device's backlog with times and batches", 200, 700_000, BACKLOG),
-  syncsFirst(
-    "20 waiting commands for a device",
-    65,
-    25_000,
-    "The hub syncs each command before it acknowledges it, and each delivery before it sends it.",
-  ),
-  {
-    since: "1.1.0",
-    workload: "a generated hub with 20 devices",
-    count: "hub bytes written",
-    upTo: 250_000,
-    reason:
-      "A log with many small syncs first fills space with zeros, which makes each sync cheaper.",
-  },
-].flat();
+/** An entry applies only to the release that it names, so delete it after the next one. */
+const INTENDED_RISES: readonly Rise[] = [];
 
 interface Build {
   readonly root: string;

@@ -24,6 +24,10 @@ const PACKED = ".files.json";
 
 export const RELEASES: readonly string[] = readdirSync(RECORDS).filter((name) => /^\d/.test(name));
 
+/** The newest recorded release, with which a fleet of this build must work. */
+export const PREVIOUS_RELEASE: string =
+  Object.keys(JSON.parse(readFileSync(join(RECORDS, "releases.json"), "utf8"))).at(-1) ?? "";
+
 /** The releases that have a sample of this name. */
 export function releasesWith(sample: string): string[] {
   return RELEASES.filter((release) =>

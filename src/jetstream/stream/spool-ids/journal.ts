@@ -22,8 +22,6 @@ const MAX_UNSAVED_TIME: Millis = 120_000;
 /** What a start may have to read after a crash. A message counts with at least `MESSAGE_BYTES`. */
 const MAX_UNSAVED_BYTES = 32 * 2 ** 20;
 const MESSAGE_BYTES = 256;
-/** A release without this log may have stored many more messages. */
-const MAX_REPLAYED = (4 * MAX_UNSAVED_BYTES) / MESSAGE_BYTES;
 const MIN_REPLACED_BYTES = 64 * 1024;
 
 type SavedRun = readonly [Latin1, string, number, number, Run["pause"], ...SetChange];
@@ -80,7 +78,7 @@ export class RunJournal {
       this.#use((log) => log.replace(this.#encode([], first - 1, null)));
       last = null;
     }
-    return Math.max(last?.seq ?? first - 1, store.lastSeq - MAX_REPLAYED);
+    return last?.seq ?? first - 1;
   }
 
   /** HOT PATH. The run has got the ID of this message. */

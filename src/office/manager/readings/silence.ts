@@ -94,7 +94,6 @@ export class SilenceCheck {
       last_reading_age:
         times.length === 0 ? null : Math.max(0, Math.floor((now - Math.max(...times)) / 1000)),
       last_stored: dateOf(lastStored),
-      is_spare: false,
       silent_sensors: silent.length,
       silent_subjects: silent.slice(0, MAX_NAMED),
       unchecked_subjects: unchecked,

@@ -1,5 +1,5 @@
 /** The order of a link's first PONG and its initial interest, against scripted peers. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Link } from "../../../../src/core/index.ts";
 import { PLACE, Rig } from "../rig.ts";
@@ -160,7 +160,6 @@ test("CONNECT and its PING are one write, and a refusal keeps its cause", () => 
   equal(writes.length, 1);
   const hub = new Rig({}, {}, { edge: { account: "$G" } });
   const accepted = hub.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, hub.now);
-  match(hub.textOf(accepted.id), /"interest_first":true/);
   hub.written.clear();
   hub.send(accepted, writes.join(""));
   equal(hub.textOf(accepted.id), "-ERR 'Authorization Violation'\r\n");

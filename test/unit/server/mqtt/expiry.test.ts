@@ -168,7 +168,7 @@ test("a session that was connected during a crash expires, and its record is rem
   equal((await (await Client.connect(after, session("lasting", 3600))).message()).payload, "open");
 });
 
-test("a session does not expire while its client is connected to a leaf node that runs 1.1.0", async (t) => {
+test("a session whose record names no server does not expire on a server with links", async (t) => {
   const hub = await start(t, HUB);
   const backend = natsClient(t, hub);
   await backend("SUB $MQTT.sess.> 1\r\n");
@@ -176,7 +176,7 @@ test("a session does not expire while its client is connected to a leaf node tha
   const [, subject, record] = /MSG (\S+) [^{]*(\{.*\})/.exec(await backend()) ?? [];
   client.drop();
   while (!/"id":"moved".*"closed":\d/.test(await backend())) await sleep(5);
-  // 1.1.0 copies all members of the record. Its takeover notice is lost here.
+  // A record from before 2.0.0 has no writer, so a leaf node may have stored it.
   await backend(`PUB ${subject} ${record?.length}\r\n${record}\r\n`);
   await sleep(1500);
   equal((await Client.connect(hub, session("moved", 1))).isPresent, true);

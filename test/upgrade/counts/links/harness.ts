@@ -2,7 +2,6 @@
  * Loads `test/simulated/lines` of a built checkout. Each build brings its own, because that code uses the
  * server's internals. All share one virtual clock, so two builds can be the ends of one link.
  */
-import { existsSync } from "node:fs";
 import { register } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -18,9 +17,7 @@ export type Harness = Pick<typeof sites, "startSimulated" | "connectOver" | "sto
 register("./one-clock.js", import.meta.url);
 
 async function loadHarness(root: string): Promise<Harness> {
-  const current = join(root, "dist/test/simulated/lines");
-  // The release 1.1.0 has no groups in `test`.
-  const folder = existsSync(current) ? current : join(root, "dist/test/lines");
+  const folder = join(root, "dist/test/simulated/lines");
   const load = (name: string) => import(pathToFileURL(join(folder, name)).href);
   // `site.js` comes first, because it replaces the timers before it loads the server.
   return { ...(await load("site.js")), ...(await load("line.js")), ...(await load("client.js")) };
