@@ -160,15 +160,8 @@ export class FeaturePort extends FeatureRunner {
 
   /** Tells a leaf node that this server has got an uplink since the handshake. */
   announceSite(link: Link): void {
+    if (link.leaf !== null) link.leaf.custody.isAtSite = true;
     send(this.engine, link, 'INFO {"uplink":"spool"}\r\n');
-  }
-
-  /** Asks the peer to say `safe` after each further PING. */
-  askForCustody(link: Link): void {
-    const custody = link.leaf?.custody;
-    if (custody?.isOffered !== true || custody.isAsked) return;
-    custody.isAsked = true;
-    send(this.engine, link, 'INFO {"safe":-1}\r\n');
   }
 
   /**

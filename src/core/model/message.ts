@@ -2,6 +2,7 @@
  * A message being routed: its parsed frame and its routing state. It is valid only until the next
  * message is parsed, so anything kept longer must be copied.
  */
+import { NO_SPOOL, repeatAge } from "../subject/spool-reply.ts";
 import type { Identity } from "./link/identity.ts";
 import { Frame } from "../protocol/message.ts";
 import type { Match } from "./account/match.ts";
@@ -85,7 +86,9 @@ export function replyOf({ bytes, replyStart, replyEnd }: Message): Latin1 {
 }
 
 /** Whether a spool may have sent the message. A spool gives an ID to each message that has room for one. */
-export function mayBeSpooled({ bytes, payloadStart, headerLength }: Message): boolean {
+export function mayBeSpooled(m: Message): boolean {
+  const { bytes, payloadStart, headerLength, replyStart, replyEnd } = m;
+  if (replyEnd !== 0 && repeatAge(bytes, replyStart, replyEnd) !== NO_SPOOL) return true;
   if (headerLength === 0) return false;
   return latin1(bytes, payloadStart, payloadStart + headerLength).includes("\nNats-Msg-Id:");
 }

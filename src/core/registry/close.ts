@@ -38,6 +38,7 @@ const STEPS: readonly Step[] = [
     link.deadlines.stop();
   },
   countTotals,
+  (engine, link) => link.leaf?.handover.advance(engine.output),
   (engine, link) => logHidden(engine, link, link.logLines),
   (engine, link, reason) => engine.limits.reportClose(link, reason),
   (engine, link, reason, flush) => engine.outlet.close(link.id, flush, reason),

@@ -36,6 +36,8 @@ export interface SharedOutput {
   /** The server is in lame duck mode: peers are told to connect elsewhere. */
   readonly lameDuck: boolean;
   markDirty(link: Link): void;
+  /** Appends a control line. */
+  send(link: Link, text: string): void;
   openBatch(batch: Batch): void;
   nextLinkId(): LinkId;
   nextSubId(): number;

@@ -77,7 +77,7 @@ export class LinkPeer implements Peer {
   }
 
   get passedOn(): number {
-    return this.#leaf.custody.safe(this.#output, this.#isUrgent);
+    return this.#leaf.handover.safe(this.#output, this.#isUrgent);
   }
 
   /**

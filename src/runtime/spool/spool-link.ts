@@ -1,5 +1,6 @@
 /** HOT PATH (bench rows with a spool). A spool's use of one leaf link, which its two lanes share. */
 import {
+  type Assurance,
   type BaseEngine,
   type ClosedState,
   type FeaturePort,
@@ -11,7 +12,9 @@ import {
   type Link,
   Message,
   type Millis,
+  NO_SPOOL,
   type PacedOutput,
+  repeatAge,
   skipMarks,
   type SubjectFilter,
   utf8ToLatin1,
@@ -108,21 +111,26 @@ export class SpoolLink implements HubLink {
     this.port = owner.host.port;
     this.link = link;
     this.leaf = link.leaf as LeafState;
-    this.#wasOfSite = this.leaf.custody.isOfSite;
+    this.#wasOfSite = this.leaf.handover.isOfSite;
     this.output = link.paced as PacedOutput;
     this.denials = owner.denials;
     this.#inbox = announced;
     if (announced !== null) this.#inboxState = "announced";
     this.#readRules();
-    this.port.askForCustody(link);
+    this.leaf.handover.ask(this.engine.output, link);
+    this.port.requestFlush();
   }
 
   get isSite(): boolean {
-    return this.leaf.custody.isOfSite && this.#owner.spool.settings.confirm !== "hub";
+    return this.leaf.handover.isOfSite && this.#owner.spool.settings.confirm !== "hub";
+  }
+
+  get saysSafe(): boolean {
+    return this.leaf.handover.isAsked;
   }
 
   get hasBecomeSite(): boolean {
-    return this.leaf.custody.isOfSite && !this.#wasOfSite;
+    return this.leaf.handover.isOfSite && !this.#wasOfSite;
   }
 
   get isNatsServer(): boolean {
@@ -135,8 +143,10 @@ export class SpoolLink implements HubLink {
 
   /** A Frond site without a cluster announces its own name as one, and says what it is instead. */
   get isClustered(): boolean {
-    const { solicited, remoteCluster, remoteName, custody } = this.leaf;
-    return solicited && remoteCluster !== "" && (!custody.isOfSite || remoteCluster !== remoteName);
+    const { solicited, remoteCluster, remoteName, handover } = this.leaf;
+    return (
+      solicited && remoteCluster !== "" && (!handover.isOfSite || remoteCluster !== remoteName)
+    );
   }
 
   get keepsHeaders(): boolean {
@@ -215,7 +225,8 @@ export class SpoolLink implements HubLink {
   get apiPrefix(): string {
     const { remoteDomain, isSpoke, filter } = this.leaf;
     // A filter may rename subjects, so the subjects of a stream would say nothing.
-    if (filter !== null || !(this.hasJetStream || this.isClustered)) return "";
+    // A site without JetStream would pass the request on, and the hub's streams answer only the site.
+    if (filter !== null || !(this.hasJetStream || (this.isClustered && !this.isSite))) return "";
     const ofDomain = `$JS.${remoteDomain}.API.`;
     if (remoteDomain !== "" && this.mayRequest(`${ofDomain}STREAM.NAMES`)) return ofDomain;
     return isSpoke ? "$JS.API." : "";
@@ -253,20 +264,8 @@ export class SpoolLink implements HubLink {
     this.port.askPeer(this.link, subject, `${latin1ToUtf8(this.useInbox().prefix)}q${id}`, body);
   }
 
-  mark(isOnward: boolean): () => boolean {
-    const { output, link } = this;
-    const { window } = output;
-    const [pings, position] = [window.answered + window.unanswered, output.position(link, false)];
-    const urgentPosition = output.position(link, true);
-    return () => {
-      const isPonged = window.answered > pings && output.confirmed(false) >= position;
-      if (!isPonged) this.askToConfirm(false);
-      if (!isPonged || !isOnward) return isPonged;
-      const { custody } = this.leaf;
-      return (
-        custody.safe(output, false) >= position && custody.safe(output, true) >= urgentPosition
-      );
-    };
+  mark(assurance: Assurance): () => boolean {
+    return this.leaf.handover.mark(this.engine.output, this.link, assurance);
   }
 
   needsInbox(record: SpoolRecord): void {
@@ -361,8 +360,8 @@ export class SpoolLink implements HubLink {
   /** Without an inbox, a Frond hub returns the answers of its own streams, but not those of others. */
   get #lacksInbox(): boolean {
     if (this.#inbox === null) return true;
-    const { custody, peerImportsServices } = this.leaf;
-    return this.#inbox.isDirect && (this.isClustered || custody.isOfSite || peerImportsServices);
+    const awaitsHub = this.isSite && this.#owner.spool.settings.confirm === "stream";
+    return this.#inbox.isDirect && (this.isClustered || awaitsHub || this.leaf.peerImportsServices);
   }
 
   get #liveMessages(): number {
@@ -407,9 +406,11 @@ export class SpoolLink implements HubLink {
 
   /** The same answer on the reply subject of a spooled request, which starts at `subjectStart`. */
   #forPublisher(m: Message, subjectStart: number): Message | null {
-    // The peer did not send on that subject, so a denial is no violation.
-    if (this.leaf.receiveFilter?.allows(latin1(m.bytes, subjectStart, m.subjectEnd)) === false)
-      return null;
+    const { bytes, subjectEnd } = m;
+    // The peer did not send on that subject, so a denial is no violation. An earlier spool needs the answer.
+    const isDenied =
+      this.leaf.receiveFilter?.allows(latin1(bytes, subjectStart, subjectEnd)) === false;
+    if (isDenied && repeatAge(bytes, subjectStart, subjectEnd) === NO_SPOOL) return null;
     const hash = hashBytes(this.engine.accounts.hashKey, m.bytes, subjectStart, m.subjectEnd);
     return Object.assign(new Message(), m, { subjectStart, hash, matchedIn: null });
   }

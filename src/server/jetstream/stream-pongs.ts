@@ -1,7 +1,7 @@
 /**
- * A spool removes a message that no stream answers when the next PONG arrives. So the PONG to a leaf link
- * waits until the streams have committed the spooled messages whose answers may not return.
- * Other messages make no PONG wait, and so start no sync.
+ * Delays `safe` until the streams have committed and answered a leaf link's spooled messages. A link that
+ * has not asked for the word gets its PONG late instead, and only for messages whose answers may not return.
+ * Other messages delay nothing, and so start no sync.
  */
 import {
   type Engine,
@@ -14,17 +14,18 @@ import {
 import type { Capturer } from "../../jetstream/index.ts";
 import type { HandlerScheduler } from "./scheduler.ts";
 
+/** The stream's refusals reach the link, so none of them has to stop the word. */
+const ANSWERS = Infinity;
+const RECOVERY_CHECK = 1000;
+
 interface Feeder {
-  /** The streams that have got such a message since the last commit began. */
-  readonly streams: Set<Capturer>;
-  /** Those whose refusal would not reach the link. */
-  readonly mute: Set<Capturer>;
+  /** The streams that have got such a message since the last commit began, with the `failures` that are harmless. */
+  readonly streams: Map<Capturer, number>;
   /** The PINGs that have arrived since then. */
   pings: number;
   isCommitting: boolean;
+  hasFailed: boolean;
 }
-
-const RECOVERY_CHECK = 1000;
 
 export class StreamPongs {
   readonly #engine: Engine;
@@ -38,37 +39,38 @@ export class StreamPongs {
     this.#scheduler = scheduler;
   }
 
-  /** HOT PATH. The stream gets a message from a leaf link. An answer must precede `safe`, but not a PONG. */
+  /** HOT PATH. The stream gets a message from a leaf link. */
   received(link: Link, stream: Capturer, m: Message, isAnswered: boolean): void {
     const isWanted = link.leaf?.custody.isWanted === true;
-    if (m.headerLength === 0 || (isAnswered && !isWanted)) return;
+    if (isAnswered && !isWanted) return;
     let feeder = this.#feeders.get(link);
-    const isMute = isWanted && !isAnswered;
-    if (feeder?.[isMute ? "mute" : "streams"].has(stream) === true || !mayBeSpooled(m)) return;
+    const known = feeder?.streams.get(stream);
+    const harmless = isWanted && !isAnswered ? stream.failures : ANSWERS;
+    if ((known !== undefined && known <= harmless) || !mayBeSpooled(m)) return;
     if (feeder === undefined) {
-      feeder = { streams: new Set(), mute: new Set(), pings: 0, isCommitting: false };
+      feeder = { streams: new Map(), pings: 0, isCommitting: false, hasFailed: false };
       this.#feeders.set(link, feeder);
     }
-    if (isMute) feeder.mute.add(stream);
-    feeder.streams.add(stream);
+    feeder.streams.set(stream, harmless);
   }
 
-  /** Returns false if the PONG need not wait. A link must always pass an equivalent function. */
+  /** Returns false if the PING need not wait. A link must always pass an equivalent function. */
   hold(link: Link, send: () => void): boolean {
-    // A reload may have turned JetStream off. Its stop has committed all messages.
-    const feeder = this.#port.isStopped ? undefined : this.#feeders.get(link);
-    if (feeder === undefined || (feeder.streams.size === 0 && !feeder.isCommitting)) return false;
+    const feeder = this.#feeders.get(link);
+    if (feeder === undefined) return false;
+    // A reload may have turned JetStream off, and with it the timer of `#fail`.
+    if (feeder.hasFailed && this.#port.isStopped)
+      this.#engine.close(link, "Stale Connection", false);
+    if (feeder.streams.size === 0 && !feeder.isCommitting) return false;
     feeder.pings++;
     if (!feeder.isCommitting) this.#commit(link, feeder, send);
     return true;
   }
 
-  /** A link has one commit at a time, so its PONGs keep their order. */
+  /** A link has one commit at a time, so its PINGs are answered in order. */
   #commit(link: Link, feeder: Feeder, send: () => void): void {
     const [streams, pings] = [[...feeder.streams], feeder.pings];
-    const mute = new Set(feeder.mute);
     feeder.streams.clear();
-    feeder.mute.clear();
     feeder.pings = 0;
     feeder.isCommitting = true;
     let left = streams.length + 1;
@@ -79,22 +81,28 @@ export class StreamPongs {
       this.#port.requestFlush();
       if (feeder.pings > 0) this.#commit(link, feeder, send);
     };
-    this.#scheduler.afterReceived(() => {
-      for (const stream of streams)
-        stream.whenCommitted((hasFailed) =>
-          hasFailed && mute.has(stream) ? this.#closeAtRecovery(link, stream) : committed(),
-        );
+    const commit = (): void => {
+      for (const [stream, harmless] of streams)
+        stream.whenCommitted((failures) => {
+          if (failures > harmless && !feeder.hasFailed) this.#fail(link, feeder, stream);
+          committed();
+        });
       committed();
-    });
+    };
+    if (this.#port.isStopped) commit();
+    else this.#scheduler.afterReceived(commit);
   }
 
-  /** Nothing more is safe on this link. Its spool sends all that is unconfirmed over the next one. */
-  #closeAtRecovery(link: Link, stream: Capturer): void {
+  /** Closes the link when the stream works again. Its spool then sends all that is unconfirmed. */
+  #fail(link: Link, feeder: Feeder, stream: Capturer): void {
+    feeder.hasFailed = true;
+    link.leaf?.custody.fail();
+    const text = "A stream has failed to store spooled messages, and cannot answer them";
+    this.#engine.log("warn", link, `${text}. They are sent again on a new link when it recovers`);
     const check = (): void =>
-      stream.whenCommitted((hasFailed) => {
-        if (!isOpen(link)) return;
-        if (hasFailed) timer.set(RECOVERY_CHECK);
-        else this.#engine.close(link, "Stale Connection", false);
+      stream.whenCommitted((failures) => {
+        if (failures < Infinity) this.#engine.close(link, "Stale Connection", false);
+        else if (isOpen(link)) timer.set(RECOVERY_CHECK);
       });
     const timer = this.#scheduler.timer(check);
     timer.set(RECOVERY_CHECK);

@@ -3,7 +3,7 @@
  * responders", so a request ends with a timeout. The timeout starts at the PONG that follows the
  * request, which makes it independent of the link's speed.
  */
-import { json, type Millis } from "../../core/index.ts";
+import { type Assurance, json, type Millis } from "../../core/index.ts";
 import type { Budget } from "./budget.ts";
 import type { HubLink } from "./hub-link.ts";
 
@@ -61,8 +61,8 @@ export class Requests {
   }
 
   /** Starts a timeout for what was sent so far. Returns the function that cancels it. */
-  timeout(wait: Millis, expired: () => void, isOnward = false): () => void {
-    const timeout = { isPonged: this.#link.mark(isOnward), wait, expired, deadline: Infinity };
+  timeout(wait: Millis, expired: () => void, after: Assurance = "read"): () => void {
+    const timeout = { isPonged: this.#link.mark(after), wait, expired, deadline: Infinity };
     this.#timeouts.add(timeout);
     return () => this.#timeouts.delete(timeout);
   }

@@ -45,6 +45,7 @@ export class PlainLink implements HubLink {
   hasJetStream = false;
   isClustered = false;
   isSite = false;
+  saysSafe = false;
   hasInbox = false;
   interestKey = 0;
   pace = 1000;

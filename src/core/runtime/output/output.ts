@@ -7,6 +7,7 @@ import type { Batch } from "../../model/flow/outbox.ts";
 import { Announcer } from "./interest-announcer.ts";
 import { HeldPongs } from "./held-pongs.ts";
 import type { OutputHost, SharedOutput } from "../host.ts";
+import { send } from "./send.ts";
 import { Stalls } from "./backpressure.ts";
 
 /** Fits a read chunk of 256 KiB with the sids that are added to it. */
@@ -45,6 +46,10 @@ export class Output implements SharedOutput {
   markDirty(link: Link): void {
     link.dirty = true;
     this.dirtyLinks.push(link);
+  }
+
+  send(link: Link, text: string): void {
+    send({ output: this }, link, text);
   }
 
   openBatch(batch: Batch): void {

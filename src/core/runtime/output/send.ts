@@ -8,7 +8,7 @@ import { traceOperation } from "../log/protocol-trace.ts";
 
 /** Sends Latin-1 text. It can be passed in three parts, which saves concatenation in bulk sends. */
 export function send(
-  { output }: OutputHost,
+  { output }: Pick<OutputHost, "output">,
   link: Link,
   text: string,
   middle = "",
