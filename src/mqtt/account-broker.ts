@@ -63,6 +63,8 @@ export class AccountBroker implements Waiter {
   readonly holders = new Map<string, Holder>();
   readonly turns = new Turns<string>();
   readonly expiry: SessionExpiry;
+  /** The subjects of the held messages that are being released, with those who wait for the end. */
+  readonly releases = new Map<string, ((value: null) => void)[]>();
   #responses: ResponseTopics | null = null;
   #opening: ((error: unknown) => void)[] | null = null;
   #isDeleted = false;

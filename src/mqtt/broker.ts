@@ -14,6 +14,7 @@ import { MqttConnection, type ConnectionHost } from "./connection.ts";
 import type { MqttHost } from "./host.ts";
 import { Frames } from "./messages/frames.ts";
 import { PublishEncoder } from "./messages/publish-encoder.ts";
+import { ReleaseIds } from "./messages/release-ids.ts";
 import { takesMessage } from "./nats-messages.ts";
 import { Splitter } from "./packets/splitter.ts";
 
@@ -26,6 +27,7 @@ export class Broker implements ConnectionHost {
   readonly frames: Frames;
   readonly encoder: PublishEncoder;
   readonly splitter: Splitter;
+  readonly releaseIds: ReleaseIds;
   readonly #accounts = new Map<Account, AccountBroker>();
   isStopping = false;
 
@@ -37,6 +39,7 @@ export class Broker implements ConnectionHost {
     this.frames = new Frames(engine, this.port);
     this.encoder = new PublishEncoder(engine);
     this.splitter = new Splitter(engine);
+    this.releaseIds = new ReleaseIds(engine);
   }
 
   /** The codec for a new link. Pass this function to `Engine.open` in the link's place. */

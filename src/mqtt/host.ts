@@ -10,6 +10,7 @@ import type {
 } from "../core/index.ts";
 import type { Frames } from "./messages/frames.ts";
 import type { PublishEncoder } from "./messages/publish-encoder.ts";
+import type { ReleaseIds } from "./messages/release-ids.ts";
 
 /** The `mqtt` block with its defaults applied. */
 export interface MqttSettings {
@@ -77,8 +78,11 @@ export interface MqttHost {
   readonly isLameDuck: boolean;
   /** Whether messages may go to other servers. */
   readonly hasLinks: boolean;
-  /** Calls `done` when spools have committed the link's messages. False if nothing is pending. */
-  whenSpooled(link: Link, done: () => void): boolean;
+  /**
+   * Calls `done` when spools have committed the link's messages, or have lost one. False if nothing is
+   * pending. Without `outlastsLink`, the wait may end with the link.
+   */
+  whenSpooled(link: Link, done: (isKept: boolean) => void, outlastsLink: boolean): boolean;
   /** Call this at the link's login. The check still works after the link has closed. */
   watchLogin(link: Link): LoginCheck;
   locate(account: string): StoreLocation;
@@ -101,6 +105,7 @@ export interface Context {
   readonly port: FeaturePort;
   readonly frames: Frames;
   readonly encoder: PublishEncoder;
+  readonly releaseIds: ReleaseIds;
   readonly isStopping: boolean;
   /** A random name that is valid as a subject token and as a consumer name. */
   randomName(): string;

@@ -23,6 +23,7 @@ import {
   type Timer,
   withMqttCopies,
 } from "../../core/index.ts";
+import type { ReleaseIds } from "../messages/release-ids.ts";
 import { MESSAGES, RETAINED } from "../store/store.ts";
 import { filteredSubjectOf } from "./markers.ts";
 
@@ -164,12 +165,14 @@ class CopyInterest {
 export class SpooledCopies {
   readonly withCopies = withMqttCopies;
   readonly spoolsCopies: () => boolean;
+  readonly idOf: ReleaseIds["idOf"];
   readonly #engine: Engine;
   readonly #port: FeaturePort;
   readonly #bySpool = new WeakMap<Relay, CopyInterest>();
   readonly #byLink = new WeakMap<Link, CopyInterest>();
 
-  constructor(engine: Engine, port: FeaturePort, spoolsCopies: () => boolean) {
+  constructor(engine: Engine, port: FeaturePort, ids: ReleaseIds, spoolsCopies: () => boolean) {
+    this.idOf = ids.idOf;
     this.spoolsCopies = spoolsCopies;
     this.#engine = engine;
     this.#port = port;

@@ -52,8 +52,9 @@ export class PublishAcks {
   readonly #context: Context;
   readonly #owed = new Fifo<Ack>();
   /** Those that wait for a spool, which calls back in order. */
-  readonly #spooled = new Fifo<Ack>();
-  readonly #committed = (): void => this.#spooled.shift()?.done();
+  readonly #spooled = new Fifo<Waiter>();
+  readonly #committed = (isKept: boolean): void =>
+    this.#spooled.shift()?.answered(isKept ? null : "a spool has lost the message", "");
   /** Set while the client is paused. */
   #resume: (() => void) | null = null;
 
@@ -69,11 +70,11 @@ export class PublishAcks {
     return ack;
   }
 
-  /** Makes the acknowledgement wait for what the client's messages have written to spools. */
-  awaitSpools(ack: Ack): void {
-    if (!this.#context.host.whenSpooled(this.client.link, this.#committed)) return;
-    ack.expect();
-    this.#spooled.push(ack);
+  /** Adds a wait for what the client's messages have written to spools. */
+  awaitSpools(waiter: Waiter, outlastsLink = false): void {
+    if (!this.#context.host.whenSpooled(this.client.link, this.#committed, outlastsLink)) return;
+    waiter.expect();
+    this.#spooled.push(waiter);
   }
 
   sendReady(): void {

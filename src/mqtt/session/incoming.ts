@@ -200,8 +200,7 @@ export class Incoming {
       ack.reason = REASON.notAuthorized;
       return ack.done();
     }
-    // If a crash repeats the release, the stream recognises the message by this identifier.
-    const unique = this.#session.isStored ? `Nats-Msg-Id:${context.randomName()}\r\n` : "";
+    const unique = this.#session.isStored ? context.releaseIds.nextLine() : "";
     const held = {
       ...message,
       storeLines: message.storeLines + unique,
@@ -212,22 +211,30 @@ export class Incoming {
     (this.#held ??= new Map()).set(id, held);
     if (!this.#session.isStored) return ack.done();
     const save = store.save(this.#heldSubject(id), heldHeader(held), Range.of(held.payload));
-    this.#finish(ack, save);
+    this.#finish(ack, this.#afterRelease(id, save));
   }
 
   /** Releases a message that an earlier connection of the session has left in the store. */
   *#releaseStored(id: number, ack: Ack): Procedure {
-    const stored = yield* this.#account.store.load(SESSIONS, this.#heldSubject(id));
+    const load = this.#account.store.load(SESSIONS, this.#heldSubject(id));
+    const stored = yield* this.#afterRelease(id, load);
     if (stored === null) {
       ack.reason = REASON.unknownPacketId;
       ack.done();
     } else if (this.#client.link.state === "active") {
       const held = heldMessageOf(stored.header, stored.payload, authorOf(this.#client.link));
-      this.#deliver(id, held, ack);
+      this.#deliver(id, held, ack, true);
     }
   }
 
-  #deliver(id: number, message: HeldMessage, ack: Ack): void {
+  /** An earlier connection of the session may still be releasing a message with this identifier. */
+  *#afterRelease<T>(id: number, procedure: Procedure<T>): Procedure<T> {
+    const waiters = this.#account.releases.get(this.#heldSubject(id));
+    if (waiters !== undefined) yield* waitFor<null>((done) => waiters.push(done));
+    return yield* procedure;
+  }
+
+  #deliver(id: number, message: HeldMessage, ack: Ack, mayRepeat = false): void {
     const { publisher, context } = this.#account;
     const { engine } = context;
     const held =
@@ -243,16 +250,28 @@ export class Incoming {
     }
     (this.#held ??= new Map()).set(id, null);
     const writes = new Writes();
-    publisher.publishHeld(link, held, writes);
-    this.#acks.awaitSpools(ack);
+    context.releaseIds.during(held.storeLines, mayRepeat, () =>
+      publisher.publishHeld(link, held, writes),
+    );
+    this.#acks.awaitSpools(writes, true);
+    this.#account.releases.getOrInsert(this.#heldSubject(id), []);
     this.#finish(ack, this.#forget(id, writes));
   }
 
-  /** Removes a held message from the store, once its copies are stored. */
+  /** Removes a held message from the store, once the streams and spools have committed its copies. */
   *#forget(id: number, writes: Writes): Procedure {
-    yield* writes.all();
-    const filter = latin1ToUtf8(this.#heldSubject(id) as Latin1);
-    yield* this.#account.store.call(`STREAM.PURGE.${SESSIONS.name}`, { filter });
+    const { store, releases } = this.#account;
+    const subject = this.#heldSubject(id);
+    try {
+      yield* writes.all();
+      yield* store.call(`STREAM.PURGE.${SESSIONS.name}`, {
+        filter: latin1ToUtf8(subject as Latin1),
+      });
+    } finally {
+      const waiters = releases.get(subject) ?? [];
+      releases.delete(subject);
+      for (const done of waiters) done(null);
+    }
     if (this.#held?.get(id) === null) this.#held.delete(id);
   }
 

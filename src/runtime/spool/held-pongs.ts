@@ -13,7 +13,8 @@ interface Held {
   count: number;
   /** `droppedIn(writes)` when the wait began. */
   dropped: number;
-  readonly send: () => void;
+  outlastsLink: boolean;
+  readonly send: (isKept: boolean) => void;
 }
 
 /** It rises when a spool finds that a failed sync has lost messages for good. */
@@ -30,13 +31,19 @@ export class CommitPongs {
   }
 
   /** Returns false if the PONG need not wait. */
-  hold(link: Link, writes: Writes, send: () => void): boolean {
+  hold(link: Link, writes: Writes, send: Held["send"], outlastsLink = false): boolean {
     const waiting = this.#held.get(link) ?? [];
     if (waiting.length === 0 && writes.length === 0) return false;
     const last = waiting[MAX_LISTED - 1];
     const dropped = droppedIn(writes);
-    if (last === undefined) waiting.push({ writes, count: 1, dropped, send });
-    else Object.assign(last, { writes, count: last.count + 1, dropped });
+    if (last === undefined) waiting.push({ writes, count: 1, dropped, outlastsLink, send });
+    else
+      Object.assign(last, {
+        writes,
+        count: last.count + 1,
+        dropped,
+        outlastsLink: outlastsLink || last.outlastsLink,
+      });
     this.#held.set(link, waiting);
     // The callback wakes the server, which then calls `release`.
     for (const [{ spool }] of writes) spool.commit(() => {});
@@ -46,14 +53,17 @@ export class CommitPongs {
   release(): void {
     if (this.#held.size === 0) return;
     for (const [link, waiting] of this.#held) {
-      for (let [first] = waiting; first !== undefined && isOpen(link); [first] = waiting) {
-        if (droppedIn(first.writes) > first.dropped) this.#close(link);
-        if (!isOpen(link) || !first.writes.every(([linked, seq]) => linked.isSafe(link, seq)))
+      for (let [first] = waiting; first !== undefined; [first] = waiting) {
+        const isKept = droppedIn(first.writes) === first.dropped;
+        if (!isKept && isOpen(link)) this.#close(link);
+        const asking = isOpen(link) ? link : null;
+        if (asking === null && !waiting.some(({ outlastsLink }) => outlastsLink))
+          waiting.length = 0;
+        else if (isKept && !first.writes.every(([linked, seq]) => linked.isSafe(asking, seq)))
           break;
-        waiting.shift();
-        for (let i = 0; i < first.count; i++) first.send();
+        else for (let left = waiting.shift()?.count ?? 0; left > 0; left--) first.send(isKept);
       }
-      if (waiting.length === 0 || !isOpen(link)) this.#held.delete(link);
+      if (waiting.length === 0) this.#held.delete(link);
     }
   }
 }

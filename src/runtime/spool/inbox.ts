@@ -21,20 +21,14 @@ import {
   type LeafState,
   Message,
   type Millis,
+  newToken,
   skipMarks,
   Slab,
   SPOOL_TOKEN_LENGTH,
   UNKNOWN_AGE_MARK,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import {
-  type BatchPlace,
-  hasAt,
-  newToken,
-  numberAt,
-  putSequence,
-  type Reply,
-} from "../../spool/index.ts";
+import { type BatchPlace, hasAt, numberAt, putSequence, type Reply } from "../../spool/index.ts";
 
 const [DOT, ZERO, LOWER_R, TILDE] = [46, 48, 114, 126];
 /** A letter, the marks, a sequence, and a dot or the tokens of a batch. */

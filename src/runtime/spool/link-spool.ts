@@ -440,7 +440,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const isStored =
       source !== null && isInTransit
         ? this.#takeOver(source, single, served, index < 0)
-        : this.spool.add(single, served);
+        : this.spool.add(single, served, this.wanted.policy.idOf?.(m));
     this.wake();
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);

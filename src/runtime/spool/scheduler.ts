@@ -55,11 +55,11 @@ export class SpoolScheduler {
   }
 
   /** See `SpoolService.whenCommitted`. */
-  whenCommitted(link: Link, done: () => void): boolean {
+  whenCommitted(link: Link, done: (isKept: boolean) => void, outlastsLink: boolean): boolean {
     const writes = [...this.#due, ...this.#uncommitted]
       .map((linked) => [linked, linked.writtenBy(link)] as const)
       .filter(([linked, seq]) => !linked.isSafe(link, seq));
-    return this.#pongs.hold(link, writes, done);
+    return this.#pongs.hold(link, writes, done, outlastsLink);
   }
 
   readonly #runDue = (): void => {

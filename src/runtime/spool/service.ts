@@ -222,10 +222,11 @@ export class SpoolService {
 
   /**
    * Calls `done` when the spools have committed what the link has published so far. Returns false
-   * instead if they already have. A link must always pass an equivalent function.
+   * instead if they already have. A link must always pass an equivalent function. If a spool loses
+   * one of the messages, the link is closed. Only a wait that `outlastsLink` is certain to end after a close.
    */
-  whenCommitted(link: Link, done: () => void): boolean {
-    return this.#scheduler.whenCommitted(link, done);
+  whenCommitted(link: Link, done: (isKept: boolean) => void, outlastsLink = false): boolean {
+    return this.#scheduler.whenCommitted(link, done, outlastsLink);
   }
 
   readonly #open: OpenSpool = (wanted, disk, folder, path) => {

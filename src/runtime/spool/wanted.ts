@@ -11,7 +11,7 @@ import {
   type SpoolOptions,
 } from "../../config/index.ts";
 import { DEFAULT_SPOOL_DIRECTORY } from "../../config/spool-options.ts";
-import { type Latin1, type Link, withName } from "../../core/index.ts";
+import { type GivenId, type Latin1, type Link, type Message, withName } from "../../core/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 
@@ -23,6 +23,8 @@ export interface SubjectPolicy {
   isUnneeded(link: Link, subject: Latin1): boolean;
   /** Whether a message is a copy that the peer has not asked for, and that waits only for its original. */
   awaitsOriginal?(link: Link, subject: Latin1): boolean;
+  /** The ID of the message that is being routed, if its publisher has chosen one. */
+  idOf?(m: Message): GivenId | null;
   spoolsCopies?(): boolean;
   /** Whether the permissions of a link stop all copies. */
   deniesCopies?(link: Link): boolean;

@@ -50,6 +50,7 @@ export class MqttService implements MqttHost {
     this.copies = new SpooledCopies(
       this.engine,
       this.broker.port,
+      this.broker.releaseIds,
       () => frondSettings(server.options).spoolsCopies,
     );
     this.engine.hooks.leafOpening = (link) => this.interest.linkOpening(link);
@@ -71,8 +72,8 @@ export class MqttService implements MqttHost {
     return this.#server.listeners.acceptsLinks || this.#server.remotes.all.length > 0;
   }
 
-  whenSpooled(link: Link, done: () => void): boolean {
-    return this.#server.spools.service?.whenCommitted(link, done) === true;
+  whenSpooled(link: Link, done: (isKept: boolean) => void, outlastsLink: boolean): boolean {
+    return this.#server.spools.service?.whenCommitted(link, done, outlastsLink) === true;
   }
 
   locate(account: string): StoreLocation {

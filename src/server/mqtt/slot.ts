@@ -17,7 +17,9 @@ export interface MqttServer {
   readonly remotes: { readonly all: readonly object[] };
   readonly listeners: { readonly acceptsLinks: boolean };
   readonly spools: {
-    readonly service: { whenCommitted(link: Link, done: () => void): boolean } | null;
+    readonly service: {
+      whenCommitted(link: Link, done: (isKept: boolean) => void, outlastsLink: boolean): boolean;
+    } | null;
   };
   readonly jetstream: {
     readonly service: {

@@ -19,12 +19,12 @@ const FIRST_CHARACTER = GENERATED_ID.charCodeAt(0);
 
 /** `wasSent`: this run of the spool may have sent the message before. Returns "" for no mark. */
 export function markOf(record: SpoolRecord, queue: SpoolQueue, wasSent: boolean): string {
-  let earlier = FIRST_COPY;
+  const { earlierAge } = record;
+  let earlier = earlierAge ?? FIRST_COPY;
   // In a chain, the reply subject says what the previous spool knows about the ID.
   if (record.addedBytes === 0) {
     const { bytes, replyStart, replyEnd } = record;
-    earlier =
-      replyEnd === 0 ? (record.earlierAge ?? NO_SPOOL) : repeatAge(bytes, replyStart, replyEnd);
+    earlier = replyEnd === 0 ? (earlierAge ?? NO_SPOOL) : repeatAge(bytes, replyStart, replyEnd);
     if (earlier === OWN_ID || earlier === NO_SPOOL)
       return mayLookGenerated(record) ? OWN_ID_MARK : "";
   }
