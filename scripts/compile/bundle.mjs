@@ -17,7 +17,7 @@ import { rolldown } from "rolldown";
 import { transformSync } from "rolldown/utils";
 import { buildDashboard } from "./dashboard.mjs";
 import { licences } from "./licences.mjs";
-import { COMMANDS, ENABLE_CODE_CACHE, launcher } from "./launchers.mjs";
+import { COMMANDS, ENABLE_CODE_CACHE, launcher, requireNode } from "./launchers.mjs";
 import { whenUsed } from "./when-used.mjs";
 
 const LIBRARY = {
@@ -45,7 +45,7 @@ const UNUSED_BY_CLIENT_VERBS = [
 ];
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-/** @type {{ version: string, dependencies: Record<string, string> }} */
+/** @type {{ version: string, engines: { node: string }, dependencies: Record<string, string> }} */
 const manifest = JSON.parse(readFileSync(`${root}/package.json`, "utf8"));
 const installed = Object.keys(manifest.dependencies);
 /** The files that the bundles are made from. `build.mjs` runs this script again when one of them changes. */
@@ -253,7 +253,10 @@ const started = ["base", "server-cli"].map((name) => {
   return `require.resolve("../cjs/${chunk.fileName}")`;
 });
 for (const name of COMMANDS) {
-  const preload = [ENABLE_CODE_CACHE];
+  const preload = [
+    requireNode(name, Number(manifest.engines.node.replace(">=", ""))),
+    ENABLE_CODE_CACHE,
+  ];
   if (name === "frond-server")
     preload.push(`require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);`);
   writeFileSync(`${root}/dist/bin/${name}.js`, `#!/usr/bin/env node\n${launcher(name, preload)}`);

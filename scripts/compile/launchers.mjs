@@ -11,13 +11,26 @@ const HOLD_SIGNALS = `for (const signal of ["SIGHUP", "SIGUSR1"])
 const IS_SERVICE = `process.argv[2] === "service" && process.argv[3] === "start"`;
 
 /**
+ * Ends a command on an older Node, before a missing feature fails with an error that hides the cause.
+ * A launcher is parsed whole, so all of it must be syntax that Node 12 knows. Bun and Deno report the
+ * version of some Node, which says little about their features.
+ * @param {string} command
+ * @param {number} major
+ */
+export const requireNode = (command, major) =>
+  `if (parseInt(process.versions.node) < ${major} && !process.versions.bun && !process.versions.deno) {
+  console.error("${command} needs Node ${major} or newer, but " + process.execPath + " is Node " + process.versions.node + ".");
+  process.exit(1);
+}`;
+
+/**
  * Turns on Node's compile cache for an npm installation. Node's default folder is shared, and whoever
  * creates it can put code there for every other user. Each user therefore gets a private folder. Root
  * also requires that no other user can replace a folder above it. A failed check leaves the cache off.
  */
 export const ENABLE_CODE_CACHE = `try {
   const { enableCompileCache } = require("node:module");
-  const uid = process.geteuid?.();
+  const uid = process.geteuid && process.geteuid();
   if (uid === undefined) enableCompileCache();
   else if (!process.env.NODE_COMPILE_CACHE && process.env.NODE_DISABLE_COMPILE_CACHE === undefined) {
     const { lstatSync, mkdirSync, realpathSync } = require("node:fs");

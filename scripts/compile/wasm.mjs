@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const TARGET = "src/core/bytes/s2/wasm-binary.ts";
-/** Node 20 does not inline WebAssembly functions, so the compiler inlines those up to this size. */
+/** Not every runtime inlines WebAssembly functions, so the compiler inlines those up to this size. */
 const INLINE_SIZE = 130;
 const FLAGS =
   "-O3 --enable simd --runtime stub --noAssert --use abort= --initialMemory 18 --disableWarning 201";

@@ -3,7 +3,7 @@
  * a request across a leaf link, from the library and from the commands. It needs an npm registry.
  */
 import { equal, match } from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -102,19 +102,36 @@ async function tarball(): Promise<string> {
   return join(dir, readdirSync(dir)[0] ?? "");
 }
 
-test("the program of docs/jetstream.md works with the newest packages", { timeout }, async () => {
+const JETSTREAM_PAGE = readFileSync(join(ROOT, "docs/jetstream.md"), "utf8");
+const JETSTREAM_PROGRAM = `${/```js\n(.*?)```/s.exec(JETSTREAM_PAGE)?.[1]}await server.stop();\n`;
+
+/** Installs each step's packages in turn. The program must then compile and run with one copy of the client. */
+async function installAndCompile(program: string, ...steps: string[][]): Promise<void> {
   const dir = directory();
-  const page = readFileSync(join(ROOT, "docs/jetstream.md"), "utf8");
-  const program = `${/```js\n(.*?)```/s.exec(page)?.[1]}await server.stop();\n`;
   writeFileSync(join(dir, "package.json"), '{ "private": true, "type": "module" }');
   for (const name of ["main.js", "types.ts"]) writeFileSync(join(dir, name), program);
-  const packages = [await tarball(), "@nats-io/jetstream"];
-  await run(dir, "npm", "install", "--no-audit", "--no-fund", ...packages);
-  const copies = await run(dir, "npm", "ls", "--parseable", "@nats-io/nats-core");
+  for (const names of steps) await run(dir, "npm", "install", "--no-audit", "--no-fund", ...names);
+  const copies = await run(dir, "npm", "ls", "--all", "--parseable", "@nats-io/nats-core");
   equal(copies.trim().split("\n").length, 1, copies);
   await compile(dir);
   await run(dir, process.execPath, "main.js");
+}
+
+test("docs/jetstream.md's installation works before and after Frond's", { timeout }, async () => {
+  const client = /^npm install (.*@nats-io\/kv.*)$/m.exec(JETSTREAM_PAGE)?.[1]?.split(" ") ?? [];
+  const frond = [await tarball()];
+  await installAndCompile(JETSTREAM_PROGRAM, frond, client);
+  await installAndCompile(JETSTREAM_PROGRAM, client, frond);
 });
+
+test(
+  "without buckets, that page's program works with the newest packages",
+  { timeout },
+  async () => {
+    const program = JETSTREAM_PROGRAM.replaceAll(/^.*(Kvm|prices).*\n/gm, "");
+    await installAndCompile(program, [await tarball(), "@nats-io/jetstream"]);
+  },
+);
 
 /** A registry whose only package is a newer `frond` of somebody else. Returns its URL. */
 async function strangersRegistry(t: TestContext): Promise<string> {
@@ -166,6 +183,33 @@ test("npm 10 packs with --ignore-scripts without replacing the bundles", { timeo
   await run(directory(), "npx", "--yes", "npm@10", "pack", "--ignore-scripts", ROOT);
   equal(statSync(bundle).mtimeMs, built);
 });
+
+for (const major of [20, 22])
+  test(`on Node ${major}, both commands name the version that they need`, { timeout }, async () => {
+    const dir = directory();
+    const name = `node-${process.platform}-${process.arch}`;
+    await run(
+      dir,
+      "npm",
+      "install",
+      "--no-audit",
+      "--no-fund",
+      "--prefix",
+      dir,
+      `${name}@${major}`,
+    );
+    for (const [command, file] of Object.entries<string>(MANIFEST.bin)) {
+      const node = join(dir, "node_modules", name, "bin/node");
+      const { status, stderr } = spawnSync(node, [join(ROOT, file), "--version"], {
+        encoding: "utf8",
+      });
+      equal(status, 1);
+      match(
+        stderr,
+        new RegExp(`^${command} needs Node 26 or newer, but .* is Node ${major}\\.[\\d.]+\\n$`),
+      );
+    }
+  });
 
 test("the tarball works with the oldest client", { timeout }, async () => {
   await installAndRun([await tarball()], [`${CLIENT}@${RANGE.slice(1)}`, "nodemailer@6"]);

@@ -24,8 +24,8 @@ export function tlsStateOf(socket: TLSSocket): TlsState {
 }
 
 /**
- * The peer's own certificate, if it sent one. Do not use `getPeerX509Certificate`: on Node 20 it
- * removes the rest of the chain from the connection and leaks it, up to 100 KB chosen by the peer.
+ * The peer's own certificate, if it sent one. Do not use `getPeerX509Certificate`: in some versions of
+ * Node, it removes the rest of the chain from the connection and leaks it, up to 100 KB chosen by the peer.
  */
 export function peerCertificate(socket: TLSSocket): X509Certificate | null {
   const { raw }: Partial<LegacyCertificate> = socket.getPeerCertificate() ?? {};
