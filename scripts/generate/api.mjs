@@ -2,6 +2,7 @@
  * Writes api/: the declarations that the package ships, each with all that it refers to. They are in the repository so that
  * a change of what users may rely on is seen in review. With --check it only says whether they are current.
  */
+import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rollup } from "rollup";
@@ -38,6 +39,13 @@ const withoutInternals = {
     return { code: kept, map: null };
   },
 };
+
+// `npm ci` runs no compiler, so the declarations of these projects may be missing.
+const PROJECTS = ["src/cli", "src/entries", "src/testing", "src/browser"];
+execFileSync(process.execPath, ["scripts/build.mjs", "--no-package", ...PROJECTS], {
+  cwd: root,
+  stdio: "inherit",
+});
 
 /** @param {string} entry */
 async function declarations(entry) {

@@ -2,21 +2,21 @@
 // tables in the source, and the spare updater in maintenance.sh. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { describeOptions, FROND_SETTING_DOCS } from "../../dist/src/config/index.js";
+import { describeOptions, FROND_SETTING_DOCS } from "../../src/config/index.ts";
 import {
   LINK_STATES,
   LINK_PHASES,
   TRANSPORT_STATES,
   TRANSPORT_PHASES,
-} from "../../dist/src/core/contract/link-state.js";
-import { ADVANCED_LIMITS, LIMITS } from "../../dist/src/core/contract/limits.js";
-import { REMOTE_STATES } from "../../dist/src/core/contract/remote-states.js";
+} from "../../src/core/contract/link-state.ts";
+import { ADVANCED_LIMITS, LIMITS } from "../../src/core/contract/limits.ts";
+import { REMOTE_STATES } from "../../src/core/contract/remote-states.ts";
 import {
   MESSAGE_EVENTS,
   MESSAGE_PLACES,
   MESSAGE_STATES,
-} from "../../dist/src/spool/sending/message-states.js";
-import { SOCKET_LIFE } from "../../dist/src/transports/node/tcp/socket-wire.js";
+} from "../../src/spool/sending/message-states.ts";
+import { SOCKET_LIFE } from "../../src/transports/node/tcp/socket-wire.ts";
 import { optionsInput } from "./options-input.mjs";
 import { withSpareUpdater } from "../package/updater-files.mjs";
 

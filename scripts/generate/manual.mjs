@@ -20,10 +20,10 @@ import {
   topicCells,
   withAndWithoutCells,
 } from "../../bench/lib/pages.mjs";
-import { createProgram } from "../../dist/src/cli/frond/program.js";
-import { VERBS } from "../../dist/src/cli/frond/verbs.js";
-import { usageText } from "../../dist/src/cli/server/usage.js";
-import { PROBLEM_MEANINGS, problemOf } from "../../dist/src/fleet/contract/problems.js";
+import { createProgram } from "../../src/cli/frond/program.ts";
+import { VERBS } from "../../src/cli/frond/verbs.ts";
+import { usageText } from "../../src/cli/server/usage.ts";
+import { PROBLEM_MEANINGS, problemOf } from "../../src/fleet/contract/problems.ts";
 import { eventCells, memberCells } from "./library-tables.mjs";
 
 const path = (/** @type {string} */ name) => new URL(`../../${name}`, import.meta.url);

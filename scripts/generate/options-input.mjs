@@ -1,5 +1,5 @@
 /** The types of the options that a program gives, from the tables of options: src/config/options-input.ts. */
-import { describeOptions, SHAPES } from "../../dist/src/config/index.js";
+import { describeOptions, SHAPES } from "../../src/config/index.ts";
 
 /** @typedef {import("../../src/config/index.ts").Shape} Shape */
 
