@@ -1,11 +1,15 @@
 /** NATS on a program's own HTTP server, and the program's say in who may connect. */
-import { deepEqual, equal, rejects } from "node:assert/strict";
+import { deepEqual, equal, fail, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type Server as HttpServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { type NatsConnection, wsconnect } from "@nats-io/nats-core";
-import { setTransportFactory, type Transport } from "@nats-io/nats-core/internal";
+import {
+  getTransportFactory,
+  setTransportFactory,
+  type Transport,
+} from "@nats-io/nats-core/internal";
 import { connect } from "@nats-io/transport-node";
 import { WebSocket, WebSocketServer } from "ws";
 import { startServer, type ConnectRequest } from "../../../../src/server/index.ts";
@@ -135,14 +139,10 @@ test("authenticate() is called for logins that match no configured user", async 
 test("connections of this process leave the official client's transport as it is", async (t) => {
   const server = await startServer({ port: null });
   t.after(() => server.stop());
-  let asked = 0;
-  const factory = (): Transport => {
-    asked++;
-    return {} as Transport;
-  };
+  const factory = (): Transport => fail("the program's own transport was used");
   setTransportFactory({ factory });
   const first = await server.connect();
   const second = await server.connect();
-  equal(asked, 2, "nobody else's factory was asked: the program's is still there");
+  equal(getTransportFactory()?.factory, factory);
   await Promise.all([first.close(), second.close()]);
 });
