@@ -1,8 +1,12 @@
 /** Vitest with jsdom, whose `Uint8Array` is not Node's: a page's leaf node and a hub. `npx vitest run jsdom.test.mjs` */
 // @vitest-environment jsdom
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { WebSocket } from "ws";
 import { startServer } from "frond";
 import { startLeaf } from "frond/browser";
+
+// Under Vitest, no WebSocket of jsdom 31 opens, because it mixes two classes of `Event`.
+vi.stubGlobal("WebSocket", WebSocket);
 
 const timeout = 60_000;
 const spool = { subjects: "notes.>", store: "memory" };

@@ -18,25 +18,26 @@ import {
 import { fileURLToPath } from "node:url";
 
 const PACKAGES = [
-  "@nestjs/common@11.2.14",
-  "@nestjs/core@11.2.14",
-  "@nestjs/microservices@11.2.12",
+  "@nestjs/common@12.9.0",
+  "@nestjs/core@12.9.0",
+  "@nestjs/microservices@12.9.0",
   "@rollup/plugin-commonjs@29.1.2",
   "@rollup/plugin-node-resolve@16.1.0",
-  "bun@1.4.5",
-  "deno@2.9.6",
+  "bun@1.5.0",
+  "deno@2.9.10",
   "esbuild@0.28.2",
-  "express@5.2.1",
-  "jest@30.2.0",
-  "jsdom@26.1.0",
-  "moleculer@0.14.36",
+  "express@5.3.0",
+  "jest@30.5.2",
+  "jsdom@31.3.0",
+  "moleculer@0.15.2",
   "nats@2.29.3",
-  "postject@1.0.0-alpha.6",
   "reflect-metadata@0.2.2",
-  "rollup@4.71.1",
+  "rollup@5.2.1",
   "rxjs@7.8.2",
+  // The last release with the resolution `node10`, which the package supports.
   "typescript@5.9.3",
-  "vitest@3.2.4",
+  "vitest@5.1.2",
+  "ws@8.23.4",
 ];
 const JEST = ["npx", "jest", "--testMatch"];
 const SETUP = ["--globalSetup", "./jest-setup.mjs", "--globalTeardown", "./jest-teardown.mjs"];
@@ -98,9 +99,16 @@ const RUNS = [
 const folder = `${root}/.reference/runners`;
 mkdirSync(folder, { recursive: true });
 writeFileSync(`${folder}/package.json`, '{ "private": true }\n');
-if (
-  !PACKAGES.every((name) => existsSync(`${folder}/node_modules/${name.replace(/@[^@]+$/, "")}`))
-) {
+/** A used clone may have the version of an earlier list. @param {string} wanted such as `jest@30.5.2` */
+function isInstalled(wanted) {
+  const name = wanted.replace(/@[^@]+$/, "");
+  const manifest = `${folder}/node_modules/${name}/package.json`;
+  return (
+    existsSync(manifest) &&
+    `${name}@${JSON.parse(readFileSync(manifest, "utf8")).version}` === wanted
+  );
+}
+if (!PACKAGES.every(isInstalled)) {
   const install = ["install", "--no-audit", "--no-fund", "--ignore-scripts", ...PACKAGES];
   const { status } = spawnSync("npm", install, { cwd: folder, stdio: "inherit" });
   if (status !== 0) process.exit(1);
