@@ -987,8 +987,8 @@ interface JetstreamInput {
     /** Another name for `enabled`. */
     readonly enable?: boolean | undefined;
     /**
-     * Streams are stored in the folder `jetstream` below this one. Without it, a command uses its
-     * state directory and a program's server writes no files.
+     * Streams are stored in the folder `jetstream` below this one. Without it, a command or a program
+     * with a `configFile` uses the [state directory](storage.md#the-stores-folder).
      */
     readonly storeDir?: string | null | undefined;
     /** Another name for `storeDir`. */
@@ -2459,6 +2459,11 @@ interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
     /** Read this configuration file first; the other options override it. */
     readonly configFile?: string | undefined;
     /**
+     * Lets JetStream and MQTT run without a `storeDir`. All streams are then in memory, including those
+     * with `storage: "file"`, and are lost when the server stops.
+     */
+    readonly streamsInMemory?: boolean | undefined;
+    /**
      * Decides logins of clients and leaf nodes that match no configured user. Return an identity to
      * accept the connection. Returning nothing, or throwing, rejects it.
      */
@@ -2474,7 +2479,7 @@ type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
     readonly [K in keyof T]?: Changes<T[K]> | null | undefined;
 } : T;
 /** What `server.update` takes. */
-type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
+type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log" | "streamsInMemory">;
 
 /**
  * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
@@ -2485,7 +2490,7 @@ declare class StartError extends Error {
     constructor(code: StartErrorCode, message: string, cause?: unknown);
 }
 
-declare const NATS_VERSION = "2.15.3";
+declare const NATS_VERSION = "2.15.4";
 declare const FROND_VERSION: string;
 
 interface ReadyOptions {

@@ -737,8 +737,8 @@ export interface JetstreamInput {
   /** Another name for `enabled`. */
   readonly enable?: boolean | undefined;
   /**
-   * Streams are stored in the folder `jetstream` below this one. Without it, a command uses its
-   * state directory and a program's server writes no files.
+   * Streams are stored in the folder `jetstream` below this one. Without it, a command or a program
+   * with a `configFile` uses the [state directory](storage.md#the-stores-folder).
    */
   readonly storeDir?: string | null | undefined;
   /** Another name for `storeDir`. */
