@@ -182,7 +182,7 @@ function readSpool(fields: Fields): SpoolOptions {
     maxMsgs: fields.get("maxMsgs", COUNT) ?? 0,
     // A page may stay closed for weeks, and its spool holds what a person wrote.
     maxAge: fields.get("maxAge", DURATION) ?? 0,
-    discard: fields.get("discard", word("old", "new")) ?? "old",
+    discard: fields.get("discard", word("auto", "old", "new")) ?? "auto",
     sync: typeof sync === "number" ? sync : "auto",
     rate: fields.get("rate", COUNT) ?? 0,
     noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",

@@ -190,6 +190,7 @@ export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): Lin
     !connection.includes(queueError) && `The device cannot store commands: ${queueError}`,
     "state" in entry && entry.fleet?.wait,
     ...(spool === null ? [] : spoolSentences(spool, isUp)),
+    !isUp && entry.spool?.warning,
     ...outboxes.map((outbox) => outboxSentence(outbox, isUp)),
     dropped > 0 && `The link has dropped ${messages(dropped)}`,
     unconfirmed > 0 &&

@@ -12,8 +12,8 @@ import {
 } from "../core/index.ts";
 import { ByteWriter } from "../storage/index.ts";
 import { hasAt } from "./hub/publish-ack.ts";
-import { type Subjected, withSubject } from "./patterns.ts";
-import { SpoolRecord } from "./record.ts";
+import { Patterns, type Subjected, withSubject } from "./patterns.ts";
+import { OUTSIDE, SpoolRecord } from "./record.ts";
 
 const [DOLLAR, UNDERSCORE] = [36, 95];
 /** MQTT's copies for other brokers have the message's subject after these tokens. */
@@ -27,10 +27,13 @@ export class Prefix {
   /** With its final dot, or "" for no prefix. */
   readonly #text: string;
   readonly #bytes: Uint8Array;
+  readonly #own: Patterns | null;
   readonly #copy = new SpoolRecord();
   readonly #buffer = new ByteWriter();
 
-  constructor(prefix = "") {
+  /** With `own`, it renames only these subjects. */
+  constructor(prefix = "", own?: readonly string[]) {
+    this.#own = own === undefined ? null : new Patterns(own.map(utf8ToLatin1));
     this.#text = prefix && `${utf8ToLatin1(prefix)}.`;
     this.#bytes = latin1Bytes(this.#text);
   }
@@ -75,8 +78,12 @@ export class Prefix {
   }
 
   /** Where in the subject the prefix belongs. */
-  #offsetIn({ bytes, subjectStart, subjectEnd }: Subjected): number {
+  #offsetIn(m: Subjected): number {
     if (this.#bytes.length === 0) return UNCHANGED;
+    // A record tells what `subjects` was when it was stored.
+    if (m instanceof SpoolRecord ? m.wasServed(OUTSIDE) : this.#own?.match(m) === false)
+      return UNCHANGED;
+    const { bytes, subjectStart, subjectEnd } = m;
     let at = subjectStart;
     if (bytes[at] === DOLLAR)
       for (const start of COPIES)

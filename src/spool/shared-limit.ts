@@ -21,9 +21,9 @@ export class SharedLimit {
   /** False once an eviction has left only urgent messages, which saves the next ones their sort. */
   #mayHaveOrdinary = true;
 
-  constructor(maxBytes: number, discard: "old" | "new", cause: string) {
+  constructor(maxBytes: number, discard: "auto" | "old" | "new", cause: string) {
     this.#maxBytes = maxBytes;
-    this.#evicts = discard === "old";
+    this.#evicts = discard !== "new";
     this.cause = cause;
   }
 
@@ -42,10 +42,10 @@ export class SharedLimit {
 
   /**
    * Makes room for a member to grow by `bytes`. Returns false if there is none. As at a spool's own
-   * limit, an urgent message always evicts ordinary ones, and only `discard: old` lets it evict its like.
+   * limit, an urgent message always evicts ordinary ones, and except with `discard: new` also its like.
    */
-  reserve(member: Member, bytes: number, isUrgent: boolean): boolean {
-    if (bytes > this.#maxBytes) return false;
+  reserve(member: Member, bytes: number, isUrgent: boolean, mayEvictAny = true): boolean {
+    if (bytes > this.#maxBytes || (!mayEvictAny && this.#excess(member, bytes) > 0)) return false;
     const { queue } = member;
     // With `discard: new`, the member's own messages give way first, which needs no sort.
     if (isUrgent && !this.#evicts && this.#excess(member, bytes) > 0)

@@ -4,9 +4,9 @@
  * were stored under other settings. Entries of removed messages are pruned from time to time.
  */
 import { type Latin1, utf8ToLatin1 } from "../core/index.ts";
-import { Patterns, subjectOf } from "./patterns.ts";
+import { Patterns, type Subjected, subjectOf } from "./patterns.ts";
 import type { SpoolQueue } from "./queue.ts";
-import { type Incoming, SpoolRecord } from "./record.ts";
+import { type Incoming, SpoolRecord, URGENT } from "./record.ts";
 import type { SpoolSettings } from "./types.ts";
 
 const SCAN_STEPS = 8192;
@@ -14,6 +14,8 @@ const MIN_PRUNED_ENTRIES = 1024;
 /** The memory for `latest` subjects. Messages on further subjects wait without being replaced. */
 const MAX_LATEST_BYTES = 32 * 1024 * 1024;
 const ENTRY_BYTES = 64;
+/** The sequence from which a record's `URGENT` counts. Without the note, a start needs no scan for those. */
+const MARKED_NOTE = "urgent.from";
 
 /** The waiting message of a `latest` subject. It is sent at the place of the first one it replaced. */
 interface Value {
@@ -22,9 +24,9 @@ interface Value {
 }
 
 export class SubjectIndex {
-  readonly urgent: Patterns;
   readonly latest: Patterns;
-  readonly isUsed: boolean;
+  readonly #urgent: Patterns;
+  #markedFrom: number;
   readonly #queue: SpoolQueue;
   readonly #replace: (seq: number) => boolean;
   readonly #record = new SpoolRecord();
@@ -44,10 +46,33 @@ export class SubjectIndex {
   constructor(queue: SpoolQueue, settings: SpoolSettings, replace: (seq: number) => boolean) {
     this.#queue = queue;
     this.#replace = replace;
-    this.urgent = new Patterns(settings.urgent.map(utf8ToLatin1));
+    this.#urgent = new Patterns(settings.urgent.map(utf8ToLatin1));
     this.latest = new Patterns(settings.latest.map(utf8ToLatin1));
-    this.isUsed = !this.urgent.isEmpty || !this.latest.isEmpty;
+    this.#markedFrom = (queue.count > 0 && Number(queue.log.getNote(MARKED_NOTE))) || Infinity;
+    if (queue.count === 0) queue.log.setNote(MARKED_NOTE, null);
     this.#scanFrom = this.isUsed && queue.count > 0 ? 0 : Infinity;
+  }
+
+  get hasUrgent(): boolean {
+    return !this.#urgent.isEmpty || this.#markedFrom < Infinity;
+  }
+
+  get isUsed(): boolean {
+    return this.hasUrgent || !this.latest.isEmpty;
+  }
+
+  /** HOT PATH. Whether the subject is `urgent` here, or a stored message was so for the spool that it came from. */
+  isUrgent(m: Subjected): boolean {
+    if (this.#urgent.match(m)) return true;
+    if (this.#markedFrom === Infinity || !(m instanceof SpoolRecord)) return false;
+    return m.seq >= this.#markedFrom && m.wasServed(URGENT);
+  }
+
+  /** Call it before a record with `URGENT` is appended. */
+  expectMarked(): void {
+    if (this.#markedFrom < Infinity) return;
+    this.#markedFrom = this.#queue.log.lastSeq + 1;
+    this.#queue.log.setNote(MARKED_NOTE, String(this.#markedFrom));
   }
 
   get isComplete(): boolean {
@@ -62,15 +87,15 @@ export class SubjectIndex {
       if (found === "end") this.#scanFrom = Infinity;
       if (found !== "read") return false;
       this.#scanFrom = record.seq + 1;
-      this.#add(record, record.seq);
+      this.#add(record, record.seq, this.isUrgent(record));
       steps += record.size >> 10;
     }
     return !this.isComplete;
   }
 
   /** Call it after the append, so that a crash cannot lose both the old and the new value. */
-  appended(m: Incoming, seq: number): void {
-    if (this.isComplete) this.#add(m, seq);
+  appended(m: Incoming, seq: number, isUrgent: boolean): void {
+    if (this.isComplete) this.#add(m, seq, isUrgent);
   }
 
   /** The stored size of the message that `m` would replace, or 0. */
@@ -111,21 +136,20 @@ export class SubjectIndex {
   /** The oldest message that is not urgent, or 0. */
   oldestOrdinary(): number {
     const queue = this.#queue;
-    if (this.urgent.isEmpty) return queue.log.index.next(0);
+    if (!this.hasUrgent) return queue.log.index.next(0);
     for (;;) {
       const seq = queue.log.index.next(this.#firstOrdinary);
       if (seq === 0) return 0;
       const isUrgent =
         seq < this.#scanFrom
           ? this.nextUrgent(seq) === seq
-          : queue.read(seq, this.#record) && this.urgent.match(this.#record);
+          : queue.read(seq, this.#record) && this.isUrgent(this.#record);
       this.#firstOrdinary = isUrgent ? seq + 1 : seq;
       if (!isUrgent) return seq;
     }
   }
 
-  #add(m: Incoming, seq: number): void {
-    const isUrgent = this.urgent.match(m);
+  #add(m: Incoming, seq: number, isUrgent: boolean): void {
     if (isUrgent) this.#urgentSeqs.push(seq);
     if (this.latest.match(m)) this.#addLatest(subjectOf(m), seq);
     else if (!isUrgent) return;

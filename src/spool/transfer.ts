@@ -1,7 +1,7 @@
 /** Copies messages from a spool that nobody runs into a running one, with their IDs and ages. */
 import { StoredSubjects } from "./hub/stored-subjects.ts";
 import type { SpoolQueue } from "./queue.ts";
-import { SpoolRecord } from "./record.ts";
+import { SpoolRecord, URGENT } from "./record.ts";
 import type { Spool } from "./spool.ts";
 import { readTimes } from "./time/note.ts";
 
@@ -30,7 +30,12 @@ export function copyOldest(source: SpoolQueue, target: Spool): number {
     if (settings.maxAge > 0 && age >= settings.maxAge) target.countRemoval("maxAge");
     else if (queue.has(waiting) && queue.read(waiting, rival) && queue.ageOf(rival) < age)
       target.countRemoval("replaced");
-    else index.appended(record, queue.appendCopy(record, age, spans.of(record.seq)));
+    else {
+      const isMarked = record.wasServed(URGENT);
+      if (isMarked) index.expectMarked();
+      const seq = queue.appendCopy(record, age, spans.of(record.seq));
+      index.appended(record, seq, isMarked || index.isUrgent(record));
+    }
   }
   if (last > 0) target.times?.clock.resume();
   return last;

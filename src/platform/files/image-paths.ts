@@ -135,7 +135,7 @@ export class ImagePaths {
     const spools = options.leafnodes.spools.map((spool) => placed(spool, "spool"));
     const remotes = options.leafnodes.remotes.map((remote) => ({
       ...remote,
-      ...(remote.spool && { spool: placed(remote.spool, "spool") }),
+      ...(remote.spool?.subjects.length && { spool: placed(remote.spool, "spool") }),
       ...(remote.fleet && { fleet: placed(remote.fleet, "fleet") }),
     }));
     return { ...options, leafnodes: { ...options.leafnodes, spools, remotes } };

@@ -82,7 +82,8 @@ export class Acknowledgements {
     };
     const reply = replyOf(m);
     // A refused message must not wait in memory, because its publisher sends it again.
-    const refusal = diskRefusal(log.failure) || (this.#spool.add(plain, served) ? "" : NO_ROOM);
+    const refusal =
+      diskRefusal(log.failure) || (this.#spool.add(plain, served, null, true) ? "" : NO_ROOM);
     this.#batch.push({ publisher, reply, seq: log.lastSeq, refusal });
     this.#pendingBytes += ANSWER_BYTES + reply.length;
   }

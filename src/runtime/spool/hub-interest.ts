@@ -1,60 +1,77 @@
 /**
- * What a site's hub may want: all that it has subscribed to on its newest link that became ready.
- * Withdrawn interest counts too, because a hub that shuts down stops its streams before its links.
- * A hub that was never reached may want anything.
+ * What a site's hub may want: what it has subscribed to on its newest link that became ready. Withdrawn
+ * interest counts for at least a minute, because a hub that shuts down stops its streams before its
+ * links. A hub that was never reached may want anything.
  */
 import { isValidInterest, type Latin1, type Link, type Message } from "../../core/index.ts";
-import { subjectOf, Sublist } from "../../core/index.ts";
+import { type Millis, subjectOf, Sublist } from "../../core/index.ts";
 import type { Log } from "../../storage/index.ts";
 
 const NOTE = "hub.interest";
 /** Each segment of the log repeats the notes. A hub with more interest may want anything. */
 const MAX_NOTE_BYTES = 16 * 1024;
 const MAX_SUBJECTS = 16_384;
+const SWEEP_INTERVAL: Millis = 60_000;
+const ALL = ">" as Latin1;
 
 export class HubInterest {
   readonly #log: Log;
-  #ofLink = new Set<string>();
-  #isChanged = false;
   #index: Sublist<true>;
+  /** The link's interest since the last sweep, and since the one before. */
+  #recent = new Set<Latin1>();
+  #earlier = new Set<Latin1>();
+  #sweepAt: Millis = 0;
+  #isChanged = false;
 
   constructor(log: Log) {
     this.#log = log;
-    this.#index = indexOf((log.getNote(NOTE) ?? ">").split(" "));
+    this.#index = indexOf((log.getNote(NOTE) ?? ALL).split(" ") as Latin1[]);
   }
 
-  linkUp(link: Link): void {
-    this.#ofLink = new Set(["$"]);
-    this.#isChanged = true;
-    for (const { subject } of link.subs?.values() ?? []) this.subscribed(subject);
+  linkUp(): void {
+    this.#recent = new Set();
+    this.#sweepAt = 0;
   }
 
   subscribed(subject: Latin1): void {
-    // Inboxes come and go all the time.
-    if (subject.startsWith("_") || this.#ofLink.has(subject) || this.#ofLink.has(">")) return;
-    const added = (this.#ofLink.size < MAX_SUBJECTS ? subject : ">") as Latin1;
-    this.#ofLink.add(added);
-    if (isValidInterest(added)) this.#index.insert(added, true);
+    if (!this.#add(subject) || this.#earlier.has(subject)) return;
+    if (isValidInterest(subject)) this.#index.insert(this.#recent.has(ALL) ? ALL : subject, true);
     this.#isChanged = true;
   }
 
-  /** Call it while the link is ready. */
-  save(): void {
-    if (!this.#isChanged) return;
+  /** Call it while the link is ready. Each PONG leads here, so an idle link needs no timer. */
+  save(link: Link, now: Millis): void {
+    const isDue = now >= this.#sweepAt;
+    if (isDue) {
+      this.#sweepAt = now + SWEEP_INTERVAL;
+      this.#earlier = this.#recent;
+      this.#recent = new Set();
+      for (const { subject } of link.subs?.values() ?? []) this.#add(subject);
+    } else if (!this.#isChanged) return;
     this.#isChanged = false;
-    this.#index = indexOf(this.#ofLink);
-    const text = [...this.#ofLink].filter((one) => !one.startsWith("$LDS.")).join(" ");
-    this.#log.setNote(NOTE, text.length > MAX_NOTE_BYTES ? ">" : text);
+    const subjects = [...this.#earlier.union(this.#recent)];
+    if (isDue) this.#index = indexOf(subjects);
+    // "$" is no subject of a message, and keeps the note of a hub without interest from being empty.
+    const text = ["$", ...subjects.sort()].join(" ");
+    this.#log.setNote(NOTE, text.length > MAX_NOTE_BYTES ? ALL : text);
   }
 
   mayWant(m: Message): boolean {
     const subject = subjectOf(m);
     return subject.startsWith("_") || this.#index.match(subject, []).length > 0;
   }
+
+  /** Returns whether the subject is new. Inboxes come and go all the time, so none is listed. */
+  #add(subject: Latin1): boolean {
+    const recent = this.#recent;
+    if (/^(_|\$LDS\.)/.test(subject) || recent.has(subject) || recent.has(ALL)) return false;
+    recent.add(recent.size < MAX_SUBJECTS ? subject : ALL);
+    return true;
+  }
 }
 
-function indexOf(subjects: Iterable<string>): Sublist<true> {
+function indexOf(subjects: readonly Latin1[]): Sublist<true> {
   const index = new Sublist<true>();
-  for (const one of subjects as Iterable<Latin1>) if (isValidInterest(one)) index.insert(one, true);
+  for (const one of subjects) if (isValidInterest(one)) index.insert(one, true);
   return index;
 }

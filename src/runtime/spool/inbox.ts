@@ -19,9 +19,12 @@ import {
   latin1,
   latin1Bytes,
   type LeafState,
+  type Link,
   Message,
   type Millis,
   newToken,
+  NO_SPOOL,
+  repeatAge,
   skipMarks,
   Slab,
   SPOOL_TOKEN_LENGTH,
@@ -65,6 +68,12 @@ export function withoutBatch(m: Message): Message {
   const reply =
     place === "1.2" ? { replyEnd: m.replyStart + ordinary.length } : { replyStart: 0, replyEnd: 0 };
   return Object.assign(new Message(), m, reply);
+}
+
+/** Whether a spool below this server has sent the message, outside a long batch. */
+export function isOfSpoolBelow(source: Link | null, m: Message): boolean {
+  if (m.replyEnd === 0 || m.isOfService || source?.leaf?.isUplink !== false) return false;
+  return repeatAge(m.bytes, m.replyStart, m.replyEnd) !== NO_SPOOL && withoutBatch(m).replyEnd > 0;
 }
 
 /** The start of a reply subject that reaches the spool which has sent it, and no publisher behind. */

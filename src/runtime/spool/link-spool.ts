@@ -5,7 +5,6 @@
 import {
   type Account,
   type ClosedState,
-  isHandedOver,
   isLeafEcho,
   isSubset,
   KIND_LEAF,
@@ -13,21 +12,18 @@ import {
   latin1Bytes,
   LeafState,
   Link,
-  Message,
+  type Message,
   type Millis,
   originOf,
   type QueueGroup,
   type Relay,
-  repeatAge,
   Subscription,
   utf8ToLatin1,
   withName,
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
 import {
-  AT_SITE,
   copyOldest,
-  EARLIER,
   type Spool,
   type SpoolRecord,
   type SpoolSettings,
@@ -36,8 +32,7 @@ import {
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import { HubInterest } from "./hub-interest.ts";
-import { type Inbox, spoolReplyOf, withoutBatch } from "./inbox.ts";
+import { type Inbox, isOfSpoolBelow, withoutBatch } from "./inbox.ts";
 import { LinkPeer } from "./link-peer.ts";
 import { Selection } from "./selection.ts";
 import type { SpoolServer } from "./slot.ts";
@@ -48,6 +43,7 @@ import {
   newInbox,
   SpoolLink,
 } from "./spool-link.ts";
+import { Transit } from "./transit.ts";
 import type { WantedSpool } from "./wanted.ts";
 
 const UNTRUSTED_HUB =
@@ -57,19 +53,15 @@ const UNTRUSTED_HUB =
 const NO_COPIES_NOTE = "no-copies";
 
 const ALL = ">" as Latin1;
-/** JetStream's error for a full queue, whose retries do not wait for the byte budget. */
-const FULL = JSON.stringify({
-  error: { code: 429, err_code: 10_167, description: "the site's spool is full" },
-  stream: "spool",
-  seq: 0,
-});
+const IN_MEMORY =
+  "The spool is in memory, so the spools below this site must keep their messages until the hub has them, and may stop sending. Give the site a store_dir";
 
 const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
 
 export function settingsOf(
-  { options, urgent, policy, remote }: WantedSpool,
+  { options, urgent, policy, remote, isOfSite }: WantedSpool,
   name = "",
 ): SpoolSettings {
   return {
@@ -77,6 +69,7 @@ export function settingsOf(
     prefix: withName(options.prefix ?? "", name),
     urgent: policy.withCopies(urgent),
     latest: policy.withCopies(options.latest),
+    ownSubjects: isOfSite ? options.subjects : undefined,
     hasFleet: Boolean(remote?.options.fleet),
   };
 }
@@ -111,9 +104,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #notedFilter: unknown;
   /** The inbox that a link has announced in its handshake. */
   #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
-  readonly #hubInterest: HubInterest;
+  /** Set at a site. */
+  #transit: Transit | null = null;
   /** Takes the messages of other spools that `subjects` does not cover. */
-  #transit: Subscription | null = null;
+  #catchAll: Subscription | null = null;
   #acknowledgements: Acknowledgements | null = null;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
@@ -132,7 +126,6 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.spool = spool;
     this.denials = new Denials(spool);
     this.path = path;
-    this.#hubInterest = new HubInterest(spool.queue.log);
     this.wanted = wanted;
     this.#selection = new Selection(wanted);
     this.#account = engine.account(wanted.owner.account);
@@ -146,8 +139,17 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return this.#peer?.link ?? null;
   }
 
-  get isOfUplink(): boolean {
-    return this.wanted.isOfSite;
+  get isDurable(): boolean {
+    return this.path !== "" && this.spool.queue.log.failure === null;
+  }
+
+  /** The first PONG follows the hub's interest. */
+  get isReady(): boolean {
+    return (this.#peer?.output.confirmed(false) ?? -1) >= 0;
+  }
+
+  get hasUrgent(): boolean {
+    return this.spool.index.hasUrgent;
   }
 
   get account(): string {
@@ -159,7 +161,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get state(): SpoolState {
-    return { ...this.spool.state, warning: this.#peer?.warning ?? "" };
+    const isHolding = this.wanted.isOfSite && this.path === "" && !this.isReady;
+    const warning = isHolding && this.#transit?.hasUnsafe ? IN_MEMORY : this.#peer?.warning;
+    return { ...this.spool.state, warning: warning ?? "" };
   }
 
   get label(): string {
@@ -252,9 +256,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
         receive,
       });
     });
+    this.#transit = wanted.isOfSite ? (this.#transit ?? new Transit(this, this.#account)) : null;
     const receive = (source: Link | null, m: Message): number => this.#take(source, m, -1);
-    const transit = { takesImports: true, isRelay: true, receive };
-    if (this.isOfUplink) this.#transit = this.host.port.subscribe(this.#account, ALL, transit);
+    const receiver = { takesImports: true, isRelay: true, receive };
+    if (wanted.isOfSite) this.#catchAll = this.host.port.subscribe(this.#account, ALL, receiver);
     this.spool.hub?.configure(this.#subjects);
     this.#announce();
   }
@@ -277,7 +282,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     leaf.relay = this;
     this.wake();
     const { policy } = this.wanted;
-    if (this.isOfUplink) this.#hubInterest.linkUp(link);
+    this.#transit?.hubInterest.linkUp();
     const announced = this.#first?.link === link ? this.#first.inbox : null;
     this.#first = null;
     const shared = (this.#peer = new SpoolLink(this, link, announced));
@@ -304,6 +309,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   /** Takes no more messages. */
   detach(): void {
+    const { engine } = this.server;
+    // These links still have the messages that end with this spool, and send them again on a new link.
+    for (const link of this.#transit === null || this.isDurable ? [] : engine.links.values())
+      if (!this.#transit?.isSafe(link, Infinity)) engine.close(link, "Client Closed");
     this.isActive = false;
     this.#acknowledgements?.commit();
     this.disconnect();
@@ -319,22 +328,21 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     // The other end has got an uplink, which changes what confirms a message.
     if (this.#peer?.hasBecomeSite === true) this.connect(this.#peer.link);
     this.#notePermissions();
-    if (this.isOfUplink && this.#isReady) this.#hubInterest.save();
+    const { link } = this;
+    if (link !== null && this.isReady) this.#transit?.hubInterest.save(link, this.host.now());
+    if (link?.paced?.shaper === null && this.hasUrgent) this.server.remotes.of(link)?.shapeLink();
     this.#acknowledgements?.commit();
     (this.#peer ?? this.spool).run();
   }
 
-  /**
-   * Whether `link`, or any link with null, may be told that its messages up to `seq` are safe. A spool
-   * that cannot sync must not take the place of another one's files, so it has to deliver them first.
-   */
+  /** Whether `link`, or any link with null, may be told that its messages up to `seq` are safe. */
   isSafe(link: Link | null, seq: number): boolean {
-    const { spool } = this;
-    const isOfSpool = this.isOfUplink && (link === null || link.leaf?.custody.isWanted === true);
-    // An MQTT client repeats what is not acknowledged. A PONG is also a sign of life, and cannot wait for good.
-    const keepsCopy = link === null || link.codec !== null || link.leaf?.custody.isWanted === true;
-    if (!isOfSpool || this.#isDurable) return spool.isCommitted(seq, keepsCopy);
-    return spool.queue.count === 0 || spool.queue.log.index.next(0) > seq;
+    const { spool, isDurable } = this;
+    const transit = this.isActive ? this.#transit : null;
+    if (transit === null) return spool.isCommitted(seq);
+    if (link === null) return isDurable ? spool.isCommitted(seq) : spool.queue.count === 0;
+    const awaitsHub = !isDurable && link.leaf?.custody.isWanted === true;
+    return transit.isSafe(link, seq) && (awaitsHub || spool.isCommitted(seq));
   }
 
   /** The last sequence that came from this link, or 0. */
@@ -355,19 +363,21 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   claims(source: Link | null, m: Message): boolean {
     if (this.isSending) return false;
-    const selection = this.#selection;
-    return (
-      selection.indexOf(source, m) >= 0 || (this.isOfUplink && selection.isInTransit(source, m))
-    );
+    return this.#selection.indexOf(source, m) >= 0 || this.#isInTransit(source, m);
   }
 
   /** A message that is refused before routing reaches the site's receivers once, when it is sent again. */
   refuses(source: Link, m: Message): boolean {
-    if (!this.isOfUplink || source.account !== this.#account) return false;
-    if (!this.#selection.isInTransit(source, m) || this.#hasRoom(source, m)) return false;
-    if (this.#selection.indexOf(source, m) < 0 && !this.#mayBeWanted(m)) return false;
-    this.#refuse(source, m);
-    return true;
+    const transit = this.#transit;
+    if (transit === null || source.account !== this.#account) return false;
+    if (!this.#isInTransit(source, m)) return false;
+    if (this.#selection.indexOf(source, m) < 0 && !transit.mayBeWanted(m)) return false;
+    return transit.refuses(source, m);
+  }
+
+  /** Call it once for each message of another spool that no spool refuses. */
+  isRepeat(source: Link, m: Message): boolean {
+    return source.account === this.#account && this.#transit?.isRepeat(m) === true;
   }
 
   incoming(m: Message): Message | null {
@@ -379,7 +389,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   subscribed(subject: Latin1, queue: Latin1): void {
     // Inboxes come and go all the time, and each could start a rescan.
     if (subject.startsWith("_INBOX.") && !this.covers(subject)) return;
-    if (this.isOfUplink) this.#hubInterest.subscribed(subject);
+    this.#transit?.hubInterest.subscribed(subject);
     if (queue === "") this.spool.hub?.subscribed(subject);
     this.reconsider(subject);
   }
@@ -397,16 +407,12 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get #subjects(): Latin1[] {
-    return [...this.wanted.options.subjects.map(utf8ToLatin1), ...(this.isOfUplink ? [ALL] : [])];
+    return [...this.wanted.options.subjects.map(utf8ToLatin1), ...(this.#transit ? [ALL] : [])];
   }
 
-  get #isDurable(): boolean {
-    return this.path !== "" && this.spool.queue.log.failure === null;
-  }
-
-  /** The first PONG follows the hub's interest. */
-  get #isReady(): boolean {
-    return (this.#peer?.output.confirmed(false) ?? -1) >= 0;
+  #isInTransit(source: Link | null, m: Message): boolean {
+    if (this.#transit === null || !isOfSpoolBelow(source, m)) return false;
+    return this.#selection.exports(m.bytes, m.subjectStart, m.subjectEnd);
   }
 
   /** A hub may send its permissions after the handshake, and change them later. */
@@ -420,9 +426,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
-    if (this.#selection.indexOf(source, m) !== index || this.#selection.deniesRenamed(m)) return 0;
-    const isInTransit = this.isOfUplink && this.#selection.isInTransit(source, m);
-    if (index < 0 && !(isInTransit && this.#mayBeWanted(m))) return 0;
+    const transit = this.#isInTransit(source, m) ? this.#transit : null;
+    if ((index < 0 && transit === null) || this.#selection.indexOf(source, m) !== index) return 0;
+    if (index < 0 ? !transit?.mayBeWanted(m) : this.#selection.deniesRenamed(m)) return 0;
     const to = this.#peer?.link ?? this.#absentLink;
     if (isLeafEcho(source, m, to, true)) {
       if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);
@@ -438,47 +444,12 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       return this.#takeAndAnswer(source, m, served);
     const single = withoutBatch(m);
     const isStored =
-      source !== null && isInTransit
-        ? this.#takeOver(source, single, served, index < 0)
+      source !== null && transit !== null
+        ? transit.take(source, single, served, index < 0)
         : this.spool.add(single, served, this.wanted.policy.idOf?.(m));
     this.wake();
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
-  }
-
-  /** Stores the message of another spool, or refuses it, so that the other spool keeps it. */
-  #takeOver(source: Link, m: Message, groups: string, isImplicit: boolean): boolean {
-    const { bytes, replyStart, replyEnd } = m;
-    const isOurs = isHandedOver(bytes, replyStart, replyEnd);
-    const notes = [groups, isImplicit && this.#isAtSite(source, m) ? AT_SITE : ""];
-    if (isOurs) notes.push(EARLIER + repeatAge(bytes, replyStart, replyEnd));
-    const served = notes.filter(Boolean).join(" ");
-    const kept = isOurs ? Object.assign(new Message(), m, { replyStart: 0, replyEnd: 0 }) : m;
-    if (this.#hasRoom(source, m) && this.spool.add(kept, served)) return true;
-    this.#refuse(source, m);
-    return false;
-  }
-
-  /** In an outage, a refusal would stop the site's own receivers too, so their messages replace the oldest. */
-  #hasRoom(source: Link, m: Message): boolean {
-    return (
-      this.spool.fits(m, "") || (this.#isDurable && !this.#isReady && this.#isAtSite(source, m))
-    );
-  }
-
-  #mayBeWanted(m: Message): boolean {
-    return this.#hubInterest.mayWant(m) || this.spool.stored.all.match(m);
-  }
-
-  #isAtSite(source: Link, m: Message): boolean {
-    const { singles, queues, servers } = this.#account.resolve(m).result;
-    const isLocal = ({ link, receiver }: Subscription): boolean =>
-      receiver?.isRelay !== true && link !== source && link.leaf?.isUplink !== true;
-    return [singles, servers, ...queues.map(({ subs }) => subs)].some((subs) => subs.some(isLocal));
-  }
-
-  #refuse(source: Link, m: Message): void {
-    this.host.port.askPeer(source, spoolReplyOf(m) as Latin1, "", FULL);
   }
 
   /** A refused message counts as delivered too, or its publisher would also get "no responders". */
@@ -518,8 +489,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   #unsubscribe(): void {
-    if (this.#transit !== null) this.host.port.unsubscribe(this.#transit);
-    this.#transit = null;
+    if (this.#catchAll !== null) this.host.port.unsubscribe(this.#catchAll);
+    this.#catchAll = null;
     for (const sub of this.#subscriptions.splice(0)) this.host.port.unsubscribe(sub);
     this.#announce();
   }

@@ -10,7 +10,7 @@ import {
 } from "../../core/index.ts";
 import { Prefix } from "../../spool/index.ts";
 import { mayAcknowledge } from "./acknowledgements.ts";
-import { hasSpoolReply, spoolReplyOf } from "./inbox.ts";
+import { hasSpoolReply } from "./inbox.ts";
 import { namedSubjects, type WantedSpool } from "./wanted.ts";
 
 const [BLANK, DOLLAR, UNDERSCORE] = [32, 36, 95];
@@ -71,12 +71,6 @@ export class Selection {
     )
       return -1;
     return this.indexOfSubject(m.bytes, m.subjectStart, m.subjectEnd);
-  }
-
-  /** Whether another spool has sent the message, and the remote's export lists pass it. */
-  isInTransit(source: Link | null, m: Message): boolean {
-    if (m.replyEnd === 0 || m.isOfService || source?.leaf?.isUplink !== false) return false;
-    return spoolReplyOf(m) !== null && this.exports(m.bytes, m.subjectStart, m.subjectEnd);
   }
 
   /** Whether the remote's export lists stop a message under the subject that the prefix gives it. */

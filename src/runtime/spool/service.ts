@@ -1,9 +1,10 @@
 /** The spools of a running server: applies configurations, and gives each leaf link its spool. */
-import type { ClosedState, Link, Millis } from "../../core/index.ts";
+import type { ClosedState, Link, Message, Millis } from "../../core/index.ts";
 import { Spool, type SpoolEvent } from "../../spool/index.ts";
 import type { EventSpool, NamedDiscard } from "../program/events.ts";
 import { ServerSpoolHost } from "./host.ts";
 import { withIdentity } from "./identity.ts";
+import { isOfSpoolBelow } from "./inbox.ts";
 import { lastConfirmations } from "./last-confirmations.ts";
 import type { LeafSpools } from "./leaf-spools.ts";
 import { labelOf, LinkSpool, settingsOf } from "./link-spool.ts";
@@ -62,10 +63,7 @@ export class SpoolService {
           });
     server.engine.hooks.firstInterest = (link) =>
       link.leaf?.solicited === true ? (this.#find(link)?.firstInterest(link) ?? null) : null;
-    server.engine.hooks.refuses = (link, m) => {
-      for (const linked of this.#ofRemotes.values()) if (linked.refuses(link, m)) return true;
-      return false;
-    };
+    server.engine.hooks.screens = (link, m) => this.#screen(link, m);
     server.engine.hooks.holdsPong = (link, send) => this.whenCommitted(link, send);
   }
 
@@ -245,6 +243,14 @@ export class SpoolService {
     host.wake = () => this.#scheduler.wake(linked);
     return linked;
   };
+
+  /** HOT PATH. See `EngineHooks.screens`. */
+  #screen(link: Link, m: Message): "refused" | "repeat" | null {
+    if (this.#ofRemotes.size === 0 || !isOfSpoolBelow(link, m)) return null;
+    for (const linked of this.#ofRemotes.values()) if (linked.refuses(link, m)) return "refused";
+    for (const linked of this.#ofRemotes.values()) if (linked.isRepeat(link, m)) return "repeat";
+    return null;
+  }
 
   #activate(linked: LinkSpool, wanted: WantedSpool): void {
     linked.configure(wanted);

@@ -47,6 +47,8 @@ const MIN_INBOX_RETRY: Millis = 10_000;
 const MAX_INBOX_RETRY: Millis = 300_000;
 const [HYPHEN, ZERO, NINE, LOWER_Q, LOWER_R] = [45, 48, 57, 113, 114];
 const NO_INBOX = 'no acknowledgement could return, because the link may not receive "_INBOX.>"';
+const SITE_KEEPS_NOTHING =
+  "The spool sends no more until the site's hub has its messages. Give the site a store_dir";
 const AT_LIMIT = "gets no acknowledgements: the link has reached its subscription limit";
 
 /** What the closing of earlier links has revealed about the peer. A reload resets it. */
@@ -197,6 +199,7 @@ export class SpoolLink implements HubLink {
   get warning(): string {
     const { confirm } = this.#owner.spool.settings;
     if (confirm === "hub") return "";
+    if (this.isSite && this.#owner.spool.hasMostInFlight) return SITE_KEEPS_NOTHING;
     if (this.#inboxState === "refused") return `The spool ${AT_LIMIT}`;
     if (!this.#lacksInbox || !expectsAcks(this.leaf, this.#owner.spool)) return "";
     const { maxPayload, serverName } = this.engine.options;

@@ -115,7 +115,7 @@ export function backlogFault(
   // Even with `discard: new`, an urgent message evicts others until it fits.
   const exceeds = (amount: number, limit: "maxMsgs" | "maxBytes"): boolean =>
     amount > (next[limit] || Infinity) &&
-    (next.discard === "old" || next[limit] < (old[limit] || Infinity));
+    (next.discard !== "new" || next[limit] < (old[limit] || Infinity));
   const [isWaiting, safeAge] = [msgs > inFlight, 2 * oldestAge + AGE_MARGIN];
   const discards = {
     max_msgs: exceeds(msgs, "maxMsgs"),

@@ -20,17 +20,13 @@ export class Site {
   #accounts = new Set<string>();
   /** The folders of an earlier run have been looked for. */
   #hasSearched = false;
-  readonly #told = new WeakSet<Link>();
   /** The links that are not read until their spools are open, each with the function that resumes it. */
   #paused = new Map<Link, () => void>();
 
   constructor(server: SiteServer) {
     this.#server = server;
     this.#port = new FeaturePort(server.engine, "a site");
-    server.engine.hooks.isSiteFor = (link) => {
-      if (this.#uplinksOf(link).length > 0) this.#told.add(link);
-      return this.#told.has(link);
-    };
+    server.engine.hooks.isSiteFor = (link) => this.#uplinksOf(link).length > 0;
     server.engine.hooks.custodyAsked = (link) => this.#serve(link);
   }
 
@@ -67,10 +63,7 @@ export class Site {
     if (leaf?.peerKind !== "frond" || leaf.solicited || leaf.isSpoke || !link.isRegistered) return;
     const { spools } = this.#server;
     const uplinks = this.#uplinksOf(link);
-    if (uplinks.length > 0 && !this.#told.has(link)) {
-      this.#told.add(link);
-      this.#port.announceSite(link);
-    }
+    if (uplinks.length > 0 && !leaf.custody.isAtSite) this.#port.announceSite(link);
     const isOpen = ({ identity }: Remote): boolean =>
       spools.service?.ofRemote(identity)?.wanted.isOfSite === true;
     if (!leaf.custody.isWanted || this.#paused.has(link) || uplinks.every(isOpen)) return;

@@ -82,7 +82,7 @@ export class SendBuffer {
   }
 
   isOurs(m: Subjected): boolean {
-    return this.spool.index.urgent.match(m) === this.lane.isUrgent;
+    return this.spool.index.isUrgent(m) === this.lane.isUrgent;
   }
 
   /** For a message that the cursor has yet to pass. */
@@ -195,6 +195,7 @@ export class SendBuffer {
   answer(seq: number, answer: Answer, isOfRetry: boolean): boolean {
     const { inTurn, promoted, retries, testedHolds } = this.flights;
     if (this.#answer(inTurn, seq, answer) || this.#answer(promoted, seq, answer)) return true;
+    for (const queue of this.flights.parked) if (this.#answer(queue, seq, answer)) return true;
     const isLate = !isOfRetry && typeof answer === "string" && !this.lane.holds.isEmpty;
     const hold = isLate ? this.#holdOf(seq) : undefined;
     if (hold === undefined) return this.#answer(retries, seq, answer);

@@ -1,7 +1,7 @@
 /** HOT PATH. What `timestamp` adds to the sending of a spool. A spool without the option has none of it. */
 import type { Millis } from "../../core/index.ts";
 import type { HubLink } from "../hub/hub-link.ts";
-import type { SpoolRecord } from "../record.ts";
+import { OUTSIDE, type SpoolRecord } from "../record.ts";
 import type { SpoolSettings } from "../types.ts";
 import { HubTimeWait } from "./hub-time-wait.ts";
 import type { PublishClock } from "./publish-clock.ts";
@@ -43,6 +43,7 @@ export class Timestamps {
 
   /** The record with its time: the stored one, or a copy that is valid until the next call. */
   apply(stored: SpoolRecord): SpoolRecord {
+    if (stored.wasServed(OUTSIDE)) return stored;
     const { settings } = this.#spool;
     const mode = settings.timestamp === "json" ? "json" : "header";
     const { timeKey = DEFAULT_TIME_KEY } = settings;

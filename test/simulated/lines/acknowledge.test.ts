@@ -107,6 +107,25 @@ test("a message above a limit gets a JetStream error", async (t) => {
   deepEqual([outcomes, site.spool.msgs], [[10_077, 1, 10_077], 1]);
 });
 
+for (const [setting, outcomes, atHub] of [
+  ["", [1, 2, 10_077], [2, 4]],
+  ["discard: old", [1, 2, 3], [3, 4]],
+] as const)
+  test(`a full spool evicts for a plain publish, and for an acknowledged one only if told (${setting})`, async (t) => {
+    const { site, publish, acks, cut } = await start(t, `max_msgs: 2\n${setting}`);
+    await cut();
+    publish(3);
+    deepEqual(
+      (await acks()).map(({ error, seq }) => error?.err_code ?? seq),
+      outcomes,
+    );
+    site.atLeaf.publish("t.a", site.body(4, 0));
+    await run(SECOND);
+    site.line.isOn = true;
+    await run(5 * MINUTE);
+    deepEqual([...site.seen.arrivals.keys()], atHub);
+  });
+
 for (const [sync, fault] of [
   ["2m", "isReadOnly"],
   ["always", "failsSyncs"],

@@ -19,6 +19,17 @@ test("probes leave a reserve for lookups, and one may overdraw it every four min
   deepEqual([budget.takeProbe(), budget.takeProbe()], [true, false]);
 });
 
+test("a shared limit evicts nothing for a sender that can keep its message", () => {
+  const limit = new SharedLimit(1000, "auto", "");
+  const member = {
+    queue: { bytes: 1000 },
+    shrinkTo: (bytes: number) => (member.queue.bytes = bytes),
+  };
+  limit.join(member);
+  deepEqual([limit.reserve(member, 100, true, false), member.queue.bytes], [false, 1000]);
+  ok(limit.reserve(member, 100, false) && member.queue.bytes <= 900);
+});
+
 test("useful output earns a tenth, and the budget's own bytes earn nothing", () => {
   const budget = new Budget(0);
   budget.spend(128 * KIB);

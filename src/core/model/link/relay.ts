@@ -9,6 +9,8 @@ export interface Relay {
   readonly isSending: boolean;
   /** The message being sent takes the urgent queue, if the link has a shaper. */
   readonly sendsUrgent?: boolean;
+  /** It has urgent messages, so the link needs a shaper even without `urgent` subjects. */
+  readonly hasUrgent?: boolean;
   /** How long ago the message being sent was published. `linger` counts from then. */
   readonly sendingAge?: Millis;
   /** The relay keeps messages that the link's permissions deny. */

@@ -4,7 +4,16 @@
  * the stored subject and the reply without that suffix. Other servers and imports get the message
  * unchanged.
  */
-import { type Match, MatchResult, type QueueGroup, queueGroup } from "../../model/account/match.ts";
+import { readerOf } from "../../features/handover.ts";
+import { KIND_CLIENT } from "../../model/link/kinds.ts";
+import {
+  buildResult,
+  Match,
+  MatchResult,
+  partOf,
+  type QueueGroup,
+  queueGroup,
+} from "../../model/account/match.ts";
 import { copyOf } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
@@ -25,12 +34,25 @@ export interface StoredNames {
 
 /** HOT PATH. Delivers a message from another server, after announcing pending interest. */
 export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
-  if (m.replyEnd !== 0 && engine.hooks.refuses?.(link, m) === true) return;
+  const verdict = m.replyEnd === 0 ? null : engine.hooks.screens?.(link, m);
+  if (verdict === "refused") return;
+  if (verdict === "repeat") match = withoutClients(engine, match);
   engine.hooks.fromPeer?.(link, m);
   if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR) {
     engine.output.announcer.announceNow();
     deliverFromPeer(engine, link, m, match);
   } else deliverOrAnswer(engine, link, m, match);
+}
+
+/**
+ * The receivers of a spool's repeat. Clients and queue groups have the first copy. A stream may have
+ * refused that, and service imports and other servers may lead to one.
+ */
+function withoutClients(engine: RoutingHost, { result }: Match): Match {
+  const subs = [...result.singles, ...result.servers].filter(
+    (sub) => readerOf(sub).link.kind !== KIND_CLIENT,
+  );
+  return new Match(buildResult([partOf(subs)], engine.output.pool), null);
 }
 
 /** Delivers `m`, restoring its stored subject for local subscribers if the reply carries one. */

@@ -35,6 +35,10 @@ export interface ChainOptions {
   readonly siteRemote?: string;
   /** What the site's spool keeps, if not the device's subjects. */
   readonly siteSubjects?: readonly string[];
+  /** The site has no `store_dir`. */
+  readonly isSiteVolatile?: boolean;
+  /** Further lines of the device's remote. */
+  readonly deviceRemote?: string;
   /** The line to the hub, in kbit/s. */
   readonly up?: number;
 }
@@ -196,8 +200,10 @@ export class Chain {
     const peer = name === "device" && this.hasSite ? "site" : `${login ? `${login}@` : ""}hub`;
     const subjects = (name === "site" ? this.#options.siteSubjects : null) ?? ["t.>", "u.>"];
     const block = `spool { subjects: ${JSON.stringify(subjects)}, dir: ${dir}\n${spool}\n}`;
-    const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : siteRemote} }`;
-    const more = name === "site" ? `store_dir: ${dir}\n${this.#options.siteFile ?? ""}` : "";
+    const own = name === "device" ? (this.#options.deviceRemote ?? "") : "";
+    const remote = `{ url: "nats://${peer}:7422"\n${name === "device" || site === "spool" ? block : siteRemote}\n${own} }`;
+    const store = this.#options.isSiteVolatile === true ? "" : `store_dir: ${dir}`;
+    const more = name === "site" ? `${store}\n${this.#options.siteFile ?? ""}` : "";
     return `${more}\nserver_name: ${name}, leafnodes { ${name === "site" ? port : ""}\nremotes: [${remote}] }`;
   }
 }

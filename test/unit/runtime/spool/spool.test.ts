@@ -323,7 +323,7 @@ test("while a spool is being opened, /linkz lists its remote and /healthz fails"
 
 test("bad options are refused with their cause", () => {
   const cases = {
-    "spool {}": /needs subjects/,
+    "spool { prefix: a }": /needs subjects/,
     'spool { subjects: ["a..b"] }': /a\.\.b/,
     "spool { subjects: a, max_byte: 1MB }": /unknown field "max_byte"/,
     "spool { subjects: a, max_bytes: 10 }": /max_bytes must be 0 .* at least 128/,

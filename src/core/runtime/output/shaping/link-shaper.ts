@@ -391,7 +391,8 @@ export class LinkShaper implements Shaper {
     const onWire = meter === null ? bytes : Math.max(1, meter.written - before);
     if (bytes >= MIN_BLOCK_BYTES) this.#ratio = bytes / onWire;
     // Without a usable window, only pacing keeps the backlog here, where it can be overtaken.
-    const isUnchecked = !this.urgent.isEmpty && this.#windowRoom === Infinity;
+    const hasUrgent = !this.urgent.isEmpty || link.leaf?.relay?.hasUrgent === true;
+    const isUnchecked = hasUrgent && this.#windowRoom === Infinity;
     const rate = Math.min(this.#bandwidth / SECOND, isUnchecked ? window.pace : Infinity);
     this.#freeAt = Math.max(this.#freeAt, now - SAVED_TIME) + onWire / rate;
     window.sent(onWire);

@@ -1,0 +1,214 @@
+/**
+ * HOT PATH (bench rows with a site). The messages that a site's spool takes over from the spools below
+ * it: which it stores or refuses, which are repeats, and when their senders may forget them.
+ */
+import {
+  type Account,
+  GENERATED_ID,
+  getHeader,
+  isHandedOver,
+  isUrgentReply,
+  type Latin1,
+  latin1,
+  type Link,
+  Message,
+  OWN_ID,
+  readerOf,
+  repeatAge,
+  type Subscription,
+} from "../../core/index.ts";
+import { AT_SITE, EARLIER, OUTSIDE, type Spool, SpoolRecord, URGENT } from "../../spool/index.ts";
+import type { ServerSpoolHost } from "./host.ts";
+import { HubInterest } from "./hub-interest.ts";
+import { spoolReplyOf } from "./inbox.ts";
+
+/** One generation of remembered IDs: while senders get `safe` promptly, and while they wait for the hub. */
+const [FEW_IDS, MANY_IDS] = [2 ** 15, 2 ** 18];
+const MAX_ID_LENGTH = 32;
+/** More than a spool can have in flight. */
+const MAX_UNSAFE = 2 ** 19;
+const PRUNE_INTERVAL = 1024;
+/** JetStream's error for a full queue, whose retries do not wait for the byte budget. */
+const refusal = (description: string): string =>
+  JSON.stringify({ error: { code: 429, err_code: 10_167, description }, stream: "spool", seq: 0 });
+const FULL = refusal("the site's spool is full");
+const FULL_MEMORY = refusal("the site's spool in memory is full; give the site a store_dir");
+const UNWANTED = refusal("the site's hub does not take it");
+
+interface TransitOwner {
+  readonly spool: Spool;
+  readonly host: ServerSpoolHost;
+  readonly link: Link | null;
+  /** The spool is on a disk that works. */
+  readonly isDurable: boolean;
+  /** The uplink has told all its interest. */
+  readonly isReady: boolean;
+  wake(): void;
+}
+
+export class Transit {
+  readonly hubInterest: HubInterest;
+  readonly #owner: TransitOwner;
+  readonly #spool: Spool;
+  readonly #account: Account;
+  readonly #record = new SpoolRecord();
+  readonly #withoutReply = new Message();
+  /** The messages that were routed lately, by `keyOf`: their sequences in the spool, or 0. */
+  #ids = new Map<string, number>();
+  #olderIds = new Map<string, number>();
+  /**
+   * The sequences that each link's `safe` waits for, in the order of their arrival. A message that
+   * may be returned to its sender has its reply subject there, and any other has "".
+   */
+  readonly #unsafe = new WeakMap<Link, Map<number, string>>();
+  #lastUnsafe = 0;
+
+  constructor(owner: TransitOwner, account: Account) {
+    this.#owner = owner;
+    this.#spool = owner.spool;
+    this.#account = account;
+    this.hubInterest = new HubInterest(owner.spool.queue.log);
+  }
+
+  /** Whether a link below waits for messages that are still here. */
+  get hasUnsafe(): boolean {
+    return this.#lastUnsafe > 0 && this.#spool.queue.has(this.#lastUnsafe);
+  }
+
+  mayBeWanted(m: Message): boolean {
+    return this.#spool.stored.all.match(m) || this.hubInterest.mayWant(m);
+  }
+
+  /** Refuses a message for which the spool has no room, so that its sender keeps it. */
+  refuses(source: Link, m: Message): boolean {
+    if (this.#hasRoom(source, m) || this.#heldCopyOf(m) > 0) return false;
+    this.#refuse(source, m);
+    return true;
+  }
+
+  /** Notes a message that is about to be routed. Returns whether it has been routed before. */
+  isRepeat(m: Message): boolean {
+    const key = keyOf(m);
+    if (key === "") return false;
+    const seq = this.#ids.get(key) ?? this.#olderIds.get(key);
+    this.#remember(key, seq ?? 0);
+    return seq !== undefined && isMarkedAsRepeat(m);
+  }
+
+  /** Stores or refuses a message. `groups` have been served, and `isOutside` says that `subjects` does not cover it. */
+  take(source: Link, m: Message, groups: string, isOutside: boolean): boolean {
+    const isAtSite = isOutside && this.#isAtSite(source, m);
+    const seq = this.#heldCopyOf(m) || this.#store(source, m, groups, isOutside, isAtSite);
+    if (seq === 0) this.#refuse(source, m);
+    else if (source.leaf?.custody.isWanted === true) {
+      const mayReturn = isOutside && !isAtSite && !this.#owner.isDurable;
+      let unsafe = this.#unsafe.get(source);
+      if (unsafe === undefined) this.#unsafe.set(source, (unsafe = new Map<number, string>()));
+      unsafe.set((this.#lastUnsafe = seq), (mayReturn && spoolReplyOf(m)) || "");
+      if (unsafe.size % PRUNE_INTERVAL === 0) this.isSafe(source, seq - 1);
+    }
+    return seq > 0;
+  }
+
+  /** Whether the link's messages up to `seq` are synced or have left. A spool that cannot sync must deliver them. */
+  isSafe(link: Link, seq: number): boolean {
+    const spool = this.#spool;
+    const unsafe = this.#unsafe.get(link);
+    for (const [own, reply] of unsafe ?? []) {
+      if (own > seq) break;
+      const isKept = !spool.queue.has(own) || (this.#owner.isDurable && spool.isCommitted(own));
+      if (!isKept && !this.#returns(link, own, reply)) return false;
+      unsafe?.delete(own);
+    }
+    return true;
+  }
+
+  /** A message that the hub does not take would delay its sender's `safe` without end, so the sender keeps it instead. */
+  #returns(link: Link, seq: number, reply: string): boolean {
+    const [spool, record] = [this.#spool, this.#record];
+    if (reply === "" || !this.#owner.isReady || !spool.queue.read(seq, record)) return false;
+    if (spool.stateOf(record) !== "skipped") return false;
+    this.#owner.host.port.askPeer(link, reply, "", UNWANTED);
+    spool.drop(seq, "unneeded");
+    this.#owner.wake();
+    return true;
+  }
+
+  /** Returns the message's sequence, or 0 if there is no room. */
+  #store(source: Link, m: Message, groups: string, isOutside: boolean, isAtSite: boolean): number {
+    const { bytes, replyStart, replyEnd } = m;
+    if (!this.#hasRoom(source, m)) return 0;
+    let notes = groups;
+    if (isOutside) notes += isAtSite ? ` ${OUTSIDE} ${AT_SITE}` : ` ${OUTSIDE}`;
+    if (isUrgentReply(bytes, replyStart, replyEnd)) notes += ` ${URGENT}`;
+    let kept = m;
+    if (isHandedOver(bytes, replyStart, replyEnd)) {
+      notes += ` ${EARLIER}${repeatAge(bytes, replyStart, replyEnd)}`;
+      kept = Object.assign(this.#withoutReply, m, NO_REPLY);
+    }
+    if (!this.#spool.add(kept, notes)) return 0;
+    const [key, { lastSeq }] = [keyOf(m), this.#spool.queue.log];
+    if (key !== "") this.#remember(key, lastSeq);
+    return lastSeq;
+  }
+
+  /** The sequence of the message's first copy, if that is still in the spool; or 0. */
+  #heldCopyOf(m: Message): number {
+    if (!isMarkedAsRepeat(m)) return 0;
+    const key = keyOf(m);
+    const seq = this.#ids.get(key) ?? this.#olderIds.get(key) ?? 0;
+    return seq > 0 && this.#spool.queue.has(seq) ? seq : 0;
+  }
+
+  #remember(key: string, seq: number): void {
+    const isWaiting = !this.#owner.isDurable && !this.#owner.isReady;
+    if (this.#ids.set(key, seq).size < (isWaiting ? MANY_IDS : FEW_IDS)) return;
+    this.#olderIds = this.#ids;
+    this.#ids = new Map();
+  }
+
+  /** In an outage, a refusal would stop the site's own receivers too, so their messages replace the oldest. */
+  #hasRoom(source: Link, m: Message): boolean {
+    const { discard } = this.#spool.settings;
+    if ((this.#unsafe.get(source)?.size ?? 0) >= MAX_UNSAFE) return false;
+    if (discard === "old" || this.#spool.fits(m, ROOM_FOR_NOTES)) return true;
+    const { isDurable, isReady } = this.#owner;
+    return discard === "auto" && isDurable && !isReady && this.#isAtSite(source, m);
+  }
+
+  /** Whether anybody but this spool's hub gets the message. Another hub counts too. */
+  #isAtSite(source: Link, m: Message): boolean {
+    const { singles, queues, servers, fans } = this.#account.resolve(m).result;
+    if (fans.length > 0 || this.#hasOther(singles, source)) return true;
+    for (const { subs } of queues) if (this.#hasOther(subs, source)) return true;
+    return this.#hasOther(servers, source);
+  }
+
+  #hasOther(subs: readonly Subscription[], source: Link): boolean {
+    for (const sub of subs) {
+      const { link, receiver } = readerOf(sub);
+      if (receiver?.isRelay !== true && link !== source && link !== this.#owner.link) return true;
+    }
+    return false;
+  }
+
+  #refuse(source: Link, m: Message): void {
+    const reply = spoolReplyOf(m);
+    const answer = this.#owner.isDurable ? FULL : FULL_MEMORY;
+    if (reply !== null) this.#owner.host.port.askPeer(source, reply, "", answer);
+  }
+}
+
+const NO_REPLY = { replyStart: 0, replyEnd: 0 };
+/** The notes replace a longer reply subject, unless the message keeps that. */
+const ROOM_FOR_NOTES = ` ${OUTSIDE} ${AT_SITE} ${URGENT}`;
+
+const isMarkedAsRepeat = (m: Message): boolean => repeatAge(m.bytes, m.replyStart, m.replyEnd) >= 0;
+
+/** A generated ID and the hash of its subject, so that only a sender of that subject can forge it; or "". */
+function keyOf({ bytes, replyStart, replyEnd, payloadStart, headerLength, hash }: Message): string {
+  if (repeatAge(bytes, replyStart, replyEnd) === OWN_ID) return "";
+  const header = latin1(bytes, payloadStart, payloadStart + headerLength);
+  const id = getHeader(header, "Nats-Msg-Id") ?? ("" as Latin1);
+  return id.startsWith(GENERATED_ID) && id.length <= MAX_ID_LENGTH ? `${id} ${hash}` : "";
+}
