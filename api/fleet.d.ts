@@ -1,4 +1,4 @@
-import { NatsConnection } from '@nats-io/transport-node';
+import { Authenticator, NatsConnection } from '@nats-io/transport-node';
 
 /** The lasting faults that a device finds itself. */
 type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "unanswerable_request" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting";
@@ -115,6 +115,15 @@ interface RequestRow {
     /** `prune` has deleted the result, and kept its state because the ID is open at another device. */
     readonly pruned?: boolean | undefined;
 }
+
+type FileContent = string | Uint8Array;
+/**
+ * Logs in with the content of a `.creds` file, whose key may be Ed25519 or ML-DSA. A function is
+ * called at each connection attempt. Throws for content that is unusable.
+ */
+declare function credsAuthenticator(creds: FileContent | (() => FileContent)): Authenticator;
+/** As `credsAuthenticator`, for a seed or the content of a file that has one. */
+declare function nkeyAuthenticator(seed: FileContent | (() => FileContent)): Authenticator;
 
 type FleetErrorCode = "BAD_ARGUMENT" | "NO_FLEET" | "NO_DEVICE" | "NO_REQUEST" | "ID_IN_USE" | "NO_JETSTREAM" | "DENIED" | "UNAVAILABLE" | "REFUSED";
 declare class FleetError extends Error {
@@ -264,7 +273,7 @@ declare class FleetManager {
     prune(options?: PruneOptions): Promise<PruneReport>;
 }
 
-export { AddError, FleetError, FleetManager };
+export { AddError, FleetError, FleetManager, credsAuthenticator, nkeyAuthenticator };
 export type {
   AddOptions,
   AddReport,

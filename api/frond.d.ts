@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" />
-import { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
+import { Authenticator, ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 
 /**
  * Milliseconds, possibly fractional: a duration, or a reading of the driver's monotonic clock,
@@ -376,7 +376,7 @@ interface OptionsInput {
     readonly allowedAlgorithms?: string | readonly string[] | undefined;
     /**
      * Maximum length of a CONNECT line. By default `max_control_line`, or 64 KiB with an operator, an
-     * auth callout or ML-DSA. Default: `0`.
+     * auth callout, an `authenticate` hook or ML-DSA. Default: `0`.
      */
     readonly maxConnectLine?: number | undefined;
     /**
@@ -2274,9 +2274,14 @@ interface ConnectRequest {
     readonly pass: string;
     readonly token: string;
     /**
-     * A user JWT. The peer has proven that it owns the JWT's key. You must check the issuer yourself.
+     * A user JWT. The peer has proven that it owns the JWT's key. Check the issuer with `isIssuedBy`.
      */
     readonly jwt: string;
+    /**
+     * Whether `jwt` is signed by this account: give its JWT, or one of its public keys. An ML-DSA
+     * signature cannot be verified without that, so a hook that reads such a `jwt` must get true here.
+     */
+    readonly isIssuedBy: (account: string) => boolean;
     /** A public user nkey. The peer has proven that it owns this key. */
     readonly nkey: string;
     /** The name that the client gave itself. */
@@ -2490,6 +2495,15 @@ declare class StartError extends Error {
     constructor(code: StartErrorCode, message: string, cause?: unknown);
 }
 
+type FileContent = string | Uint8Array;
+/**
+ * Logs in with the content of a `.creds` file, whose key may be Ed25519 or ML-DSA. A function is
+ * called at each connection attempt. Throws for content that is unusable.
+ */
+declare function credsAuthenticator(creds: FileContent | (() => FileContent)): Authenticator;
+/** As `credsAuthenticator`, for a seed or the content of a file that has one. */
+declare function nkeyAuthenticator(seed: FileContent | (() => FileContent)): Authenticator;
+
 declare const NATS_VERSION = "2.15.4";
 declare const FROND_VERSION: string;
 
@@ -2627,7 +2641,7 @@ declare class Server {
  */
 declare function startServer(options?: StartOptions): Promise<Server>;
 
-export { ConfigError, FROND_VERSION, MessageError, NATS_VERSION, Server, StartError, startServer };
+export { ConfigError, FROND_VERSION, MessageError, NATS_VERSION, Server, StartError, credsAuthenticator, nkeyAuthenticator, startServer };
 export type {
   AccountInput,
   AccountJetstreamInput,

@@ -23,6 +23,8 @@ interface InitServiceOptions {
         readonly cert: string;
         readonly key: string;
     };
+    /** The algorithm of its keys; Ed25519 by default. Only an ML-DSA service takes ML-DSA accounts. */
+    readonly algorithm?: "ed25519" | "ML-DSA-44" | "ML-DSA-65" | "ML-DSA-87";
 }
 /** Creates the folder of a new service, as `frond service init` does. */
 declare function initService(dir: string, options?: InitServiceOptions): Promise<Initialised>;

@@ -30,12 +30,21 @@ export interface MlDsa {
   readonly digest: (bytes: number, data: Uint8Array) => Uint8Array;
 }
 
+/** What the holder of a seed needs. A page has only this part. */
+export interface SigningCrypto {
+  /** Undefined where the platform lacks it. */
+  readonly mlDsa?: Omit<MlDsa, "verify"> | undefined;
+  /** Signs with Ed25519. */
+  sign(seed: Uint8Array, data: Uint8Array): Uint8Array;
+  /** The Ed25519 public key of a seed. */
+  publicKey(seed: Uint8Array): Uint8Array;
+}
+
 /**
  * Cryptography and the clock. Keys, seeds and signatures are raw bytes (32, 32 and 64 of them).
  * An exception in a `done` callback goes to `from.failed`.
  */
-export interface Crypto {
-  /** Undefined where the platform lacks it. */
+export interface Crypto extends SigningCrypto {
   readonly mlDsa?: MlDsa | undefined;
   /** The option `allowed_algorithms`. An empty list allows all. */
   readonly allowedAlgorithms?: readonly string[];
@@ -48,9 +57,6 @@ export interface Crypto {
     done: (ok: boolean) => void,
     from: Requester,
   ): void;
-  sign(seed: Uint8Array, data: Uint8Array): Uint8Array;
-  /** The Ed25519 public key of a seed. */
-  publicKey(seed: Uint8Array): Uint8Array;
   /** The X25519 public key of a seed. */
   curvePublicKey(seed: Uint8Array): Uint8Array;
   /**

@@ -1,6 +1,6 @@
 /** The exports of the authentication layer. */
 
-export type { LoginOrigin, AuthLog, Crypto, MlDsa } from "./crypto.ts";
+export type { LoginOrigin, AuthLog, Crypto, MlDsa, SigningCrypto } from "./crypto.ts";
 export * from "./admission.ts";
 export { ConfigAuthenticator } from "./users/config-authenticator.ts";
 export {
@@ -23,6 +23,8 @@ export { CurveKey, loadSealing } from "./keys/curve-key.ts";
 export * from "./operator/claims-service.ts";
 export * from "./keys/algorithms.ts";
 export * from "./keys/creds.ts";
+export * from "./keys/key-pair.ts";
+export { idAmong, type KeysById, principalOf } from "./claims/ml-dsa-claims.ts";
 export * from "./operator/jwt-store.ts";
 export * from "./operator/lookup-answers.ts";
 export * from "./keys/nkeys.ts";
@@ -42,6 +44,7 @@ export {
   decodeAs,
   decodeWhole,
   encodeJwt,
+  keysIfKnown,
   rememberSigned,
   peekClaims,
   VERIFIED_LATER,

@@ -31,7 +31,7 @@ export class BrowserPlatform implements LeafPlatform {
   }
 
   async loadSigner(): Promise<void> {
-    this.#signer ??= (await import("./signer.ts")).signer;
+    this.#signer ??= (await import("../auth/keys/script-signer.ts")).scriptSigner;
   }
 
   random(): number {

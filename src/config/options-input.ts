@@ -116,7 +116,7 @@ export interface OptionsInput {
   readonly allowedAlgorithms?: string | readonly string[] | undefined;
   /**
    * Maximum length of a CONNECT line. By default `max_control_line`, or 64 KiB with an operator, an
-   * auth callout or ML-DSA. Default: `0`.
+   * auth callout, an `authenticate` hook or ML-DSA. Default: `0`.
    */
   readonly maxConnectLine?: number | undefined;
   /**

@@ -2,7 +2,7 @@
  * What the server layer needs from its surroundings. `platform/platform.ts` implements all of it. The
  * simulator implements `Runtime`. A leaf node that opens no port needs only `LeafPlatform`.
  */
-import type { Crypto } from "../auth/index.ts";
+import type { Crypto, SigningCrypto } from "../auth/index.ts";
 import type { ConfigHost, HttpProxyOptions, ServerUrl, TlsOptions } from "../config/index.ts";
 import type { AdvancedLimits } from "../core/contract/limits.ts";
 import type { LogLevel, Millis, TlsState, World } from "../core/index.ts";
@@ -20,7 +20,7 @@ export interface Runtime {
 export interface LeafPlatform extends Runtime {
   /** The time since the machine booted, including suspends, or 0. A page does not know it. */
   readonly uptime?: () => Millis;
-  readonly crypto: Pick<Crypto, "sign" | "publicKey" | "mlDsa">;
+  readonly crypto: SigningCrypto;
   readonly files: Omit<Files, "config"> & { readonly config: Pick<ConfigHost, "join"> };
   /** The surroundings of an engine: memory, randomness, dates and the given log. */
   world(log: (level: LogLevel, label: string, text: string) => void, debug: () => boolean): World;

@@ -11,6 +11,10 @@ import {
   readAccount,
   peekClaims,
   type Crypto,
+  type KeyPair,
+  type KeysById,
+  keysIfKnown,
+  VERIFIED_LATER,
 } from "../auth/index.ts";
 import { utf8Bytes } from "../core/bytes/ascii.ts";
 import { type AccountRow, type Change, closedReason, stoppedText } from "./store/account-row.ts";
@@ -27,7 +31,9 @@ import {
   signAccount,
   type OwnerClaims,
   type Post,
-  type Signer,
+  ownKeyOf,
+  type PostContext,
+  publicKeyIn,
 } from "./posted-token.ts";
 import { Refusal } from "./refusal.ts";
 import {
@@ -44,9 +50,11 @@ import { KeyedMutex } from "./keyed-mutex.ts";
 
 /** What a reload can change. */
 export interface AccountsSettings {
-  readonly signer: Signer;
+  readonly signer: KeyPair;
   /** Public keys whose tokens count as the service's own. */
   readonly operators: readonly string[];
+  /** The ML-DSA keys among them, which a signature does not contain. */
+  readonly operatorKeys?: KeysById | undefined;
   /** The system account has no plan. */
   readonly systemAccount: string;
   readonly plans: readonly Plan[];
@@ -110,7 +118,7 @@ export class ServiceAccounts {
   readonly #written = new WindowedLimit();
   readonly #unreadable = new Set<string>();
   #ended = false;
-  readonly #marks = new WeakMap<Limits, { readonly signer: Signer; readonly mark: string }>();
+  readonly #marks = new WeakMap<Limits, { readonly signer: KeyPair; readonly mark: string }>();
 
   constructor(settings: AccountsSettings, deps: AccountsDeps) {
     this.settings = settings;
@@ -125,15 +133,16 @@ export class ServiceAccounts {
       if (row !== null) refuseStopped(row);
       const plan = this.planOf(row);
       const stored = await this.#beforePush(account, row, text);
-      const context = { crypto, row, limits: plan.limits, operators: this.settings.operators };
-      const post = readPost(account, text, { ...context, signingKeys: this.#keysOf(stored) });
+      const { operators, signer } = this.settings;
+      const context = { crypto, row, limits: plan.limits, operators, signer: signer.key };
+      const post = readPost(account, text, { ...context, ...this.#keysOf(row, stored) });
       const closedAt = row === null ? await this.#closedAt(account) : 0;
       // Anybody may have a copy of a token that we signed, and an old one may lack revocations.
       if (!post.fresh && (lacksOwnerClaims(text) || (closedAt > 0 && post.issuedAt <= closedAt)))
         throw new Refusal(409, "REPLAYED", SIGN_AGAIN);
       if (row === null) this.#countNew(address);
       const before = row ?? { ...EMPTY_ROW, account, plan: plan.name, signedAt: closedAt };
-      const known = !post.fresh && isKnown(post, before, storedClaims(crypto, stored ?? ""));
+      const known = !post.fresh && isKnown(post, before, this.#claimsIn(stored ?? ""));
       const ownerClaims = known ? null : post.ownerClaims;
       const draft = {
         what: "push",
@@ -158,7 +167,8 @@ export class ServiceAccounts {
     const token = await this.#token(row);
     if (!("fault" in token)) return token.jwt;
     const { issuer } = peekClaims(text.trim());
-    if (issuer === account || this.settings.operators.includes(issuer)) return null;
+    const own = ownKeyOf(this.#deps.crypto, account, row);
+    if (issuer === own || this.settings.operators.includes(issuer)) return null;
     throw unreadable();
   }
 
@@ -188,7 +198,7 @@ export class ServiceAccounts {
 
   /** What the servers need for this version of an account. */
   async delivery(account: string): Promise<Delivery> {
-    const { signer, operators } = this.settings;
+    const { signer, operators, operatorKeys } = this.settings;
     const row = this.find(account) ?? this.known(account);
     const closed = row.state === "deleted" ? "deleted" : "closed";
     return {
@@ -196,10 +206,12 @@ export class ServiceAccounts {
       limits: this.limitsOf(row),
       signedAt: row.signedAt,
       operators,
+      operatorKeys,
+      publicKey: row.publicKey,
       ownerClaims: async () => {
         const file = row.state === "deleted" ? null : await this.#read(account);
         const jwt = file === null || "fault" in file ? "" : file.jwt;
-        const claims = storedClaims(this.#deps.crypto, jwt);
+        const claims = this.#claimsIn(jwt);
         return claims?.account === account ? claims : null;
       },
       sign: (claims, limits) =>
@@ -245,7 +257,7 @@ export class ServiceAccounts {
     const isCurrent = token.issuedAt >= row.signedAt && !hasOverflow(jwt);
     // Outdated claims must not get a newer date, unless the token admits nobody.
     if (isOpen && (isCurrent || token.issuedAt < row.takenAt)) return token;
-    const claims = storedClaims(crypto, jwt);
+    const claims = this.#claimsIn(jwt);
     if (claims === null) return DAMAGED;
     const isExposed = !isOpen && ("imports" in claims.nats || "exports" in claims.nats);
     const limits = isExposed ? withStorage(this.limitsOf(row), bytes) : this.limitsOf(row);
@@ -255,7 +267,7 @@ export class ServiceAccounts {
 
   async #claims(row: AccountRow): Promise<OwnerClaims | null> {
     const token = await this.#token(row);
-    return "fault" in token ? null : storedClaims(this.#deps.crypto, token.jwt);
+    return "fault" in token ? null : this.#claimsIn(token.jwt);
   }
 
   /**
@@ -287,7 +299,7 @@ export class ServiceAccounts {
 
   /** Restores an account from a backup, and signs its token again. */
   async restore(account: string, saved: AccountRow, jwt: string): Promise<AccountRow> {
-    const ownerClaims = storedClaims(this.#deps.crypto, jwt);
+    const ownerClaims = this.#claimsIn(jwt);
     if (ownerClaims?.account !== account || saved.account !== account || lacksOwnerClaims(jwt)) {
       throw new Refusal(400, "BAD_TOKEN", "the backup contains no token for this account");
     }
@@ -358,7 +370,7 @@ export class ServiceAccounts {
 
   /** Adopts the accounts whose JWT files were copied into the store. */
   async adopt(): Promise<number> {
-    const { store, crypto, log } = this.#deps;
+    const { store, log } = this.#deps;
     let adopted = 0;
     await this.#inParallel(await store.untracked(), (account) =>
       this.#mutex.take(account, async () => {
@@ -366,7 +378,7 @@ export class ServiceAccounts {
         if (store.row(account) !== null || account === this.settings.systemAccount) return;
         const jwt = await store.jwt(account);
         const isOwn = jwt !== null && this.settings.operators.includes(peekClaims(jwt).issuer);
-        const ownerClaims = isOwn ? storedClaims(crypto, jwt) : null;
+        const ownerClaims = isOwn ? this.#claimsIn(jwt) : null;
         if (jwt === null || ownerClaims?.account !== account) {
           log("warn", `${account}.jwt is no token of this account by this operator: left alone`);
           return;
@@ -376,7 +388,13 @@ export class ServiceAccounts {
           log("warn", `${account}.jwt is ${CLOSED_COPY}: left alone. ${remedy}`);
           return;
         }
-        const row = { ...EMPTY_ROW, account, plan: this.planOf(null).name, name: ownerClaims.name };
+        const row = {
+          ...EMPTY_ROW,
+          account,
+          plan: this.planOf(null).name,
+          name: ownerClaims.name,
+          ...keyMember(ownerClaims),
+        };
         const asIs = this.#asSigned(row, jwt);
         await this.#commit({
           what: "adopt",
@@ -393,7 +411,7 @@ export class ServiceAccounts {
 
   /** The row for a token that already has our key and limits; null if it must be signed again. */
   #asSigned(row: AccountRow, jwt: string): AccountRow | null {
-    const decoded = decodeWhole(this.#deps.crypto, jwt);
+    const decoded = decodeWhole(this.#deps.crypto, jwt, this.settings.operatorKeys);
     if (!decoded.ok || decoded.claims.issuer !== this.settings.signer.key) return null;
     const { issuedAt } = decoded.claims;
     const same = hasLimits(decoded.claims, this.limitsOf(row));
@@ -422,7 +440,11 @@ export class ServiceAccounts {
       // An unreadable token stays as it is. The change still counts, so that it can close the account.
       next = { ...row, mark: claims === null ? "" : mark, signedAt, takenAt };
       const { signer } = this.settings;
-      if (claims !== null) jwt = signAccount(crypto, signer, claims, this.limitsOf(row), signedAt);
+      if (claims !== null) {
+        jwt = signAccount(crypto, signer, claims, this.limitsOf(row), signedAt);
+        const { publicKey: _former, ...rest } = next;
+        next = { ...rest, ...keyMember(claims) };
+      }
       if (what === "push" && jwt !== undefined) checkSigned(crypto, jwt);
     }
     if (by !== "service" && by !== "operator") this.#countWritten(row.account, jwt);
@@ -460,12 +482,26 @@ export class ServiceAccounts {
     return mark;
   }
 
-  /** The signing keys that may change the account. A key with a role can only issue users. */
-  #keysOf(jwt: string | null): readonly string[] {
-    if (jwt === null) return [];
-    const decoded = decodeAs(this.#deps.crypto, jwt, readAccount);
-    if (!decoded.ok) return [];
-    return [...decoded.claims.signingKeys].flatMap(([key, role]) => (role === null ? [key] : []));
+  /** The keys that may change the account. A key with a role can only issue users. */
+  #keysOf(
+    row: AccountRow | null,
+    stored: string | null,
+  ): Pick<PostContext, "keys" | "signingKeys"> {
+    const { crypto } = this.#deps;
+    const { operatorKeys } = this.settings;
+    const jwt = stored ?? "";
+    const decoded = decodeAs(crypto, jwt, readAccount, keysIfKnown(operatorKeys, jwt));
+    const served = decoded.ok ? decoded.claims : null;
+    const keys = new Map([...(operatorKeys ?? []), ...(served?.keys ?? [])]);
+    if (row?.publicKey !== undefined) keys.set(ownKeyOf(crypto, row.account, row), row.publicKey);
+    const signingKeys = [...(served?.signingKeys ?? [])].flatMap(([key, role]) =>
+      role === null ? [key] : [],
+    );
+    return { keys, signingKeys };
+  }
+
+  #claimsIn(jwt: string): OwnerClaims | null {
+    return storedClaims(this.#deps.crypto, jwt, this.settings.operatorKeys);
   }
 
   #countWritten(account: string, jwt = ""): void {
@@ -499,7 +535,7 @@ function checkSigned(crypto: Crypto, jwt: string): void {
   if (jwt.length > MAX_TOKEN) {
     throw new Refusal(413, "TOO_LARGE", "the account is too large for servers: shorten it");
   }
-  const decoded = decodeAs(crypto, jwt, readAccount);
+  const decoded = decodeAs(crypto, jwt, readAccount, VERIFIED_LATER);
   if (decoded.ok) return;
   throw new Refusal(400, "BAD_CLAIMS", `servers could not read the account: ${decoded.error}`);
 }
@@ -512,6 +548,12 @@ function requireLimits(published: Published): void {
       ? `the servers refuse it: ${published.reason}`
       : "the servers get it only when the account's token can be read again";
   throw new Refusal(502, "HUB", `the change is stored, but ${why}`);
+}
+
+/** The row's copy of an account's ML-DSA key. */
+function keyMember(claims: OwnerClaims): Pick<AccountRow, "publicKey"> {
+  const publicKey = publicKeyIn(claims);
+  return publicKey === undefined ? {} : { publicKey };
 }
 
 function taken(row: AccountRow, { ownerClaims, issuedAt, fresh }: Post): AccountRow {

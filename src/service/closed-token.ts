@@ -8,7 +8,7 @@
  * closing or the reopening can therefore get these claims together with the open limits. So they must
  * grant no user more than the owner's claims do.
  */
-import type { OwnerClaims } from "./posted-token.ts";
+import { type OwnerClaims, publicKeyIn } from "./posted-token.ts";
 
 /** Marks a token that lacks most of its owner's claims, and so must never get open limits. */
 export const CLOSED_TAG = "closed-by-service";
@@ -23,19 +23,20 @@ type SigningKey =
   | { readonly key?: string; readonly template?: { readonly bearer_token?: boolean } };
 
 /** The claims of the bare token, which has no claim of the owner that a server could refuse. */
-export function bareClaims(account: string): OwnerClaims {
-  const nats = { tags: [CLOSED_TAG] };
+export function bareClaims(account: string, publicKey?: string): OwnerClaims {
+  const nats = { tags: [CLOSED_TAG], ...(publicKey && { public_key: publicKey }) };
   return { account, name: "", expires: 0, notBefore: 0, nats, disallowBearer: false };
 }
 
 /** The bare claims with the owner's signing keys and restrictions; null if the owner has none. */
-export function claimsWithKeys({ account, nats, disallowBearer }: OwnerClaims): OwnerClaims | null {
+export function claimsWithKeys(owner: OwnerClaims): OwnerClaims | null {
+  const { account, nats, disallowBearer } = owner;
   const kept: Record<string, unknown> = {};
   for (const name of RESTRICTIONS) if (nats[name] !== undefined) kept[name] = nats[name];
   const keys = nats["signing_keys"];
   if (Array.isArray(keys)) kept["signing_keys"] = keys.map(withoutRights);
   if (Object.keys(kept).length === 0) return null;
-  const bare = bareClaims(account);
+  const bare = bareClaims(account, publicKeyIn(owner));
   return { ...bare, nats: { ...kept, ...bare.nats }, disallowBearer };
 }
 

@@ -21,6 +21,8 @@ export interface InitServiceOptions {
   /** The URL at which users reach the account service, if it differs from the listen address. */
   readonly publicUrl?: string;
   readonly tls?: { readonly cert: string; readonly key: string };
+  /** The algorithm of its keys; Ed25519 by default. Only an ML-DSA service takes ML-DSA accounts. */
+  readonly algorithm?: "ed25519" | "ML-DSA-44" | "ML-DSA-65" | "ML-DSA-87";
 }
 
 /** Creates the folder of a new service, as `frond service init` does. */

@@ -6,18 +6,22 @@ import {
   accountIssues,
   decodeWhole,
   encodeJwt,
-  isPublicKey,
+  idOfKey,
+  isKeyId,
+  type KeysById,
   readAccount,
   rememberSigned,
   type Crypto,
   type Jwt,
   type WholeJwt,
+  type KeyPair,
 } from "../auth/index.ts";
 import { printable } from "../core/bytes/redaction.ts";
 import { hasWildcard } from "../core/subject/subject.ts";
 import type { AccountRow } from "./store/account-row.ts";
 import type { Limits } from "./plans/plan.ts";
 import { Refusal } from "./refusal.ts";
+import { algorithmOfNkey } from "../core/bytes/ml-dsa-nkey.ts";
 
 /** Allows for clock skew. A token from further ahead would lock its account until that time. */
 const MAX_AHEAD = 24 * 60 * 60;
@@ -39,6 +43,7 @@ const MAX_LISTED_ERRORS = 20;
 
 /** The members of the `nats` object that the owner controls. */
 const OWNER_CLAIMS = [
+  "public_key",
   "description",
   "info_url",
   "imports",
@@ -65,16 +70,14 @@ export interface OwnerClaims {
   readonly disallowBearer: boolean;
 }
 
-export interface Signer {
-  readonly seed: string;
-  /** Its public key. */
-  readonly key: string;
-}
-
 export interface PostContext {
   readonly crypto: Crypto;
   /** Public keys whose tokens are the service's own: the operator and its signing keys. */
   readonly operators: readonly string[];
+  /** The ML-DSA keys that may have signed: the operator's, and those of the version that is served now. */
+  readonly keys: KeysById;
+  /** The key that signs the replacement. */
+  readonly signer: string;
   /** What is known of the account; null for a new one. */
   readonly row: AccountRow | null;
   /** Signing keys of the version that is served now. */
@@ -95,12 +98,12 @@ export interface Post {
 /** Decodes and validates a posted token. Throws a `Refusal`. */
 export function readPost(account: string, text: string, context: PostContext): Post {
   const { crypto, row, operators } = context;
-  if (!isPublicKey(account, "account")) {
+  if (!isKeyId(account, "account")) {
     throw new Refusal(400, "BAD_ACCOUNT", "the URL must end in the public key of an account");
   }
   const jwt = text.trim();
   if (jwt === "") throw new Refusal(400, "BAD_TOKEN", "the request contains no account token");
-  const decoded = decodeWhole(crypto, jwt);
+  const decoded = decodeWhole(crypto, jwt, context.keys);
   if (!decoded.ok) {
     throw new Refusal(400, "BAD_TOKEN", `the account token cannot be read: ${decoded.error}`);
   }
@@ -119,17 +122,44 @@ export function readPost(account: string, text: string, context: PostContext): P
     throw new Refusal(403, "WRONG_ACCOUNT", "the token is for a different account than the URL");
   }
   const fresh = !operators.includes(token.issuer);
-  if (fresh && token.issuer !== account && !context.signingKeys.includes(token.issuer)) {
-    throw new Refusal(
-      403,
-      "WRONG_KEY",
-      "the token must be signed by the account's key or one of its known signing keys",
-    );
-  }
-  checkTimes(token, fresh, row, Math.floor(crypto.now() / 1000));
   const ownerClaims = ownerClaimsOf(token);
+  if (fresh) checkIssuer(token.issuer, ownerClaims, context);
+  checkAlgorithm(token, context.signer);
+  checkTimes(token, fresh, row, Math.floor(crypto.now() / 1000));
   checkClaims(token, ownerClaims, context);
   return { ownerClaims, issuer: token.issuer, issuedAt: token.issuedAt, fresh };
+}
+
+/** The ML-DSA key that owns an account; undefined if the account's name is its key. */
+export function publicKeyIn({ account, nats }: OwnerClaims): string | undefined {
+  const key = nats["public_key"];
+  return typeof key === "string" && key !== "" && key !== account ? key : undefined;
+}
+
+/** The name of the account's own key. After a move to an ML-DSA key, the former key has no rights. */
+export const ownKeyOf = (crypto: Crypto, account: string, row: AccountRow | null): string =>
+  idOfKey(crypto, row?.publicKey ?? account);
+
+function checkIssuer(
+  issuer: string,
+  claims: OwnerClaims,
+  { crypto, row, signingKeys }: PostContext,
+): void {
+  if (issuer === ownKeyOf(crypto, claims.account, row)) return;
+  if (!signingKeys.includes(issuer)) {
+    const text = "the token must be signed by the account's key or one of its known signing keys";
+    throw new Refusal(403, "WRONG_KEY", text);
+  }
+  if (publicKeyIn(claims) !== row?.publicKey)
+    throw new Refusal(403, "WRONG_KEY", "a signing key cannot replace the account's own key");
+}
+
+/** Servers refuse an ML-DSA key under an Ed25519 signature. */
+function checkAlgorithm({ keys }: WholeJwt, signer: string): void {
+  const [key] = keys?.keys() ?? [];
+  if (key === undefined || algorithmOfNkey(signer) !== "ed25519") return;
+  const text = `the operator of this service has Ed25519 keys, which cannot sign for your ${algorithmOfNkey(key)} key: create the account with nsc add account --alg ed25519`;
+  throw new Refusal(400, "BAD_CLAIMS", text);
 }
 
 function checkTimes(token: WholeJwt, fresh: boolean, row: AccountRow | null, now: number): void {
@@ -230,7 +260,7 @@ export function signedLimits(limits: Limits, ownerClaims: OwnerClaims | null): L
 /** Signs an account's claims with these limits. */
 export function signAccount(
   crypto: Crypto,
-  signer: Signer,
+  signer: KeyPair,
   ownerClaims: OwnerClaims,
   limits: Limits,
   issuedAt: number,

@@ -60,7 +60,7 @@ const post = (message: WorkerMessage, transfer: MessagePort[] = []): void =>
   parentPort?.postMessage(message, transfer);
 
 const dial = (hub: Parameters<typeof connectToHub>[1], name?: string): Promise<NatsConnection> =>
-  connectToHub(readServiceFolder(dir, crypto), hub, crypto, name);
+  connectToHub(readServiceFolder(dir, crypto), hub, name);
 
 function connectToOwnHub(): Promise<NatsConnection> {
   const { port1, port2 } = new MessageChannel();

@@ -1,5 +1,5 @@
 /** Reads the tokens that the service has signed. Their files can be damaged or out of date. */
-import { decodeWhole, isSignedBy, type Crypto } from "../auth/index.ts";
+import { decodeWhole, isSignedBy, type Crypto, type KeysById, keysIfKnown } from "../auth/index.ts";
 import { CLOSED_TAG } from "./closed-token.ts";
 import { ownerClaimsOf, type OwnerClaims } from "./posted-token.ts";
 
@@ -60,8 +60,12 @@ export const lacksOwnerClaims = (jwt: string): boolean =>
   isTaggedClosed(jwt) && !membersOf(jwt)["name"];
 
 /** The owner's claims in a token that the service signed; null if the token is damaged. */
-export function storedClaims(crypto: Crypto, jwt: string): OwnerClaims | null {
-  const decoded = decodeWhole(crypto, jwt);
+export function storedClaims(
+  crypto: Crypto,
+  jwt: string,
+  operatorKeys: KeysById | undefined,
+): OwnerClaims | null {
+  const decoded = decodeWhole(crypto, jwt, keysIfKnown(operatorKeys, jwt));
   if (decoded.ok) return decoded.claims.kind === "account" ? ownerClaimsOf(decoded.claims) : null;
   return hasOverflow(jwt) ? overflowedClaims(crypto, jwt) : null;
 }

@@ -15,7 +15,6 @@ import {
 } from "@nats-io/jwt";
 import {
   type Authenticator,
-  credsAuthenticator,
   jwtAuthenticator,
   type Msg,
   type NatsConnection,
@@ -35,6 +34,7 @@ import {
   until,
 } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { credsAuthenticator } from "../../src/server/index.ts";
 
 /** An operator with its system account, its keys and a server, all of them in directories of their own. */
 class Realm {
@@ -44,9 +44,11 @@ class Realm {
     this.#dir = directory();
   }
 
-  static async create(): Promise<Realm> {
+  /** By default, nsc creates ML-DSA keys. */
+  static async create(algorithm?: "ed25519"): Promise<Realm> {
     const realm = new Realm();
-    await realm.nsc("add operator --generate-signing-key --sys --name O");
+    const flag = algorithm === undefined ? "" : ` --alg ${algorithm}`;
+    await realm.nsc(`add operator --generate-signing-key --sys --name O${flag}`);
     return realm;
   }
 
@@ -433,7 +435,8 @@ for (const kind of [frondServer, natsServer]) {
       });
 
       test("a callout with sealed messages, its keys from the store, decides about users", async (t) => {
-        const realm = await Realm.create();
+        // The libraries that answer the callout have no ML-DSA.
+        const realm = await Realm.create("ed25519");
         await realm.account("A");
         await realm.account("AUTH");
         await realm.nsc("add user -a AUTH --name sentinel");

@@ -6,7 +6,7 @@ import type { SharingKind } from "./sharing-kind.ts";
 import type { NatsOf } from "./schemas.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 import { readPermissions, readRights, type PermissionClaims, type UserRights } from "./user.ts";
-import { idAmong, type KeysById } from "./ml-dsa-claims.ts";
+import { idAmong, type KeysById, principalOf } from "./ml-dsa-claims.ts";
 
 /**
  * Descriptive fields. The server does not use them, but invalid values make the account invalid.
@@ -123,7 +123,7 @@ export function readAccount(jwt: Jwt): AccountClaims {
     exports: (nats.exports ?? []).map(readExport),
     limits: readLimits(limits, version === 1 ? -1 : 0),
     jetStream: readJetStream(limits),
-    principal: idAmong(jwt.keys, nats.public_key || jwt.subject),
+    principal: principalOf(jwt),
     strictSigningKeyUsage: nats.strict_signing_key_usage ?? false,
     signingKeys: readSigningKeys(nats.signing_keys ?? [], jwt.keys),
     revocations: mapFrom(nats.revocations),

@@ -9,7 +9,7 @@ import type { Crypto } from "../crypto.ts";
 import { encodeBase32 } from "../../core/bytes/base32.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import { allowsHeader, NEEDS_ML_DSA } from "../keys/algorithms.ts";
-import { decodeSeed, isKeyId, isSignedBy, type KeyKind } from "../keys/nkeys.ts";
+import { isKeyId, isSignedBy, type KeyKind } from "../keys/nkeys.ts";
 import { heldKeys, type KeysById } from "./ml-dsa-claims.ts";
 import { readParsed, readStruct, type ReadStruct } from "../../core/bytes/json-struct.ts";
 import {
@@ -20,6 +20,7 @@ import {
   type ClaimsKind,
   type NatsOf,
 } from "./schemas.ts";
+import { signWith } from "../keys/key-pair.ts";
 
 /** An invalid JWT. `decodeAs` turns it into an error text, so it never leaves this layer. */
 export class ClaimsError extends Error {}
@@ -55,6 +56,13 @@ export const VERIFIED_LATER = "verified later";
 
 /** Where to find an ML-DSA issuer's key. Without it, such a JWT must be signed by a key it holds. */
 export type IssuerKeys = KeysById | typeof VERIFIED_LATER | undefined;
+
+/**
+ * For a JWT from one's own files, whose issuer may have been retired since. Its signature is checked
+ * for damage if the key is still known. As with Ed25519, the result says nothing about trust.
+ */
+export const keysIfKnown = (keys: KeysById | undefined, jwt: string): IssuerKeys =>
+  keys?.has(peekClaims(jwt).issuer) === true ? keys : VERIFIED_LATER;
 
 interface Signed<Kind extends ClaimsKind> extends CommonClaims {
   readonly kind: Kind;
@@ -267,12 +275,14 @@ export function encodeJwt(
   issuer: string,
   claims: OutgoingClaims,
 ): string {
-  const key = decodeSeed(seed);
-  if (key === null) throw new Error("a token needs a well-formed seed");
+  const alg = algorithmOfNkey(seed);
+  const header = alg === "ed25519" ? WRITTEN_HEADER : encoded({ typ: "JWT", alg });
   const { aud, exp, iat, name, nbf, sub } = claims;
   const common = { aud, exp, iat, iss: issuer, name, nbf, sub };
   const jti = encodeBase32(crypto.sha256(utf8Bytes(JSON.stringify(common))));
   const payload = { aud, exp, jti, iat, iss: issuer, name, nbf, sub, nats: claims.nats };
-  const data = `${WRITTEN_HEADER}.${encoded(payload)}`;
-  return `${data}.${encodeBase64Url(crypto.sign(key.key, latin1Bytes(data)))}`;
+  const data = `${header}.${encoded(payload)}`;
+  const signature = signWith(crypto, seed, latin1Bytes(data));
+  if (signature === null) throw new Error("a token needs a well-formed seed");
+  return `${data}.${signature}`;
 }

@@ -5,7 +5,7 @@
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import type { Crypto } from "../crypto.ts";
 import { idOfKey, isPublicKey } from "../keys/nkeys.ts";
-import type { Jwt } from "./jwt.ts";
+import type { Jwt, WholeJwt } from "./jwt.ts";
 
 /** ML-DSA public keys by their ID. */
 export type KeysById = ReadonlyMap<string, string>;
@@ -39,4 +39,14 @@ export function heldKeys(crypto: Crypto, jwt: Jwt): KeysById | string {
 export function idAmong(keys: KeysById | undefined, key: string): string {
   for (const [id, held] of keys ?? []) if (held === key) return id;
   return key;
+}
+
+/** The name of the key that owns a JWT's subject. An account keeps its name when it moves to another key. */
+export function principalOf({
+  keys,
+  subject,
+  nats,
+}: Pick<WholeJwt, "keys" | "subject" | "nats">): string {
+  const key = nats["public_key"];
+  return typeof key === "string" && key !== "" ? idAmong(keys, key) : subject;
 }

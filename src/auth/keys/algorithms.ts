@@ -1,10 +1,14 @@
 /** Which signature algorithms a server accepts: those that it allows and that its platform has. */
-import type { Crypto, MlDsa } from "../crypto.ts";
+import type { Crypto } from "../crypto.ts";
 
 export const NEEDS_ML_DSA = "ML-DSA keys and JWTs are not supported in this runtime; use Node";
 
 /** Throws an error that is fit for the log if the platform lacks ML-DSA. */
-export function mlDsaOf({ mlDsa }: Pick<Crypto, "mlDsa">): MlDsa {
+export function mlDsaOf<Functions>({
+  mlDsa,
+}: {
+  readonly mlDsa?: Functions | undefined;
+}): Functions {
   if (mlDsa === undefined) throw new Error(NEEDS_ML_DSA);
   return mlDsa;
 }

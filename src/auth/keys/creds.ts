@@ -1,14 +1,9 @@
-/**
- * Parses `.creds` and operator files, which hold a JWT or seed between dashed lines, and signs
- * nonces with a seed.
- */
-import { utf8Bytes, utf8Text } from "../../core/bytes/ascii.ts";
-import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
+/** Parses `.creds`, seed and operator files, which hold a JWT or seed between dashed lines. */
+import { utf8Text } from "../../core/bytes/ascii.ts";
+import { decodeBase64Url } from "../../core/bytes/base64.ts";
 import { any, readStruct } from "../../core/bytes/json-struct.ts";
-import type { Crypto } from "../crypto.ts";
 import { decodeMlDsaNkey } from "../../core/bytes/ml-dsa-nkey.ts";
-import { mlDsaOf } from "./algorithms.ts";
-import { type Challenge, contextOf, decodeSeed } from "./nkeys.ts";
+import { decodeSeed } from "./nkeys.ts";
 
 /** The dashes that end a BEGIN line, a one-word body, and the dashes that start the END line. */
 const SECTION = /(?<!-)-{3,}[ \t]*[\r\n]\s*([\w.=][\w\-.=]*)[ \t]*[\r\n]\s*-{3,}(?!-|BEGIN).*/g;
@@ -28,6 +23,10 @@ export function sections(text: string): string[] {
   return Array.from(lines.matchAll(SECTION), ([, body = ""]) => body);
 }
 
+/** The first seed of an operator, account or user in a text. It may still be malformed. */
+export const findSeed = (text: string): string | undefined =>
+  SEED.exec(text.replaceAll(ENCODING_MARKS, ""))?.[0];
+
 /** The content of a `.creds` file. */
 export interface UserCredentials {
   readonly jwt: string;
@@ -39,7 +38,7 @@ export function parseCredentials(text: string): UserCredentials | string {
   const [jwt, second] = sections(text);
   if (jwt === undefined || SEED.test(jwt)) return "has no JWT";
   // Like Go's clients, accept a seed without the lines around it.
-  const seed = second ?? SEED.exec(text.replaceAll(ENCODING_MARKS, ""))?.[0];
+  const seed = second ?? findSeed(text);
   if (seed === undefined) return "has no seed";
   if (decodeMlDsaNkey(seed)?.form === "seed") return { jwt, seed };
   const kind = decodeSeed(seed)?.kind ?? "curve";
@@ -49,28 +48,6 @@ export function parseCredentials(text: string): UserCredentials | string {
 /** The JWT of a decorated text: the first section, or the whole text if it has none. */
 export function decoratedJwt(text: string): string {
   return sections(text)[0] ?? text.replaceAll(ENCODING_MARKS, "").trim();
-}
-
-/**
- * Signs a nonce, and returns base64url text, or null if the seed is malformed. Throws for an
- * ML-DSA seed if the platform lacks that algorithm.
- */
-export function signNonce(
-  crypto: Pick<Crypto, "sign" | "mlDsa">,
-  seed: string,
-  nonce: string,
-  kind: Challenge["kind"] = "client",
-): string | null {
-  const long = decodeMlDsaNkey(seed);
-  if (long?.form === "seed") {
-    const { algorithm, body } = long;
-    return encodeBase64Url(
-      mlDsaOf(crypto).sign(algorithm, body, utf8Bytes(nonce), contextOf(kind)),
-    );
-  }
-  const key = decodeSeed(seed);
-  if (key === null || key.kind === "curve") return null;
-  return encodeBase64Url(crypto.sign(key.key, utf8Bytes(nonce)));
 }
 
 /** Checks no signature and no type, because a token need not be a NATS JWT. Null if it is no JWT. */

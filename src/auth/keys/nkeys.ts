@@ -4,16 +4,11 @@
  *
  * `@nats-io/nkeys` is not used here because it does not expose the raw bytes that a verifier needs.
  */
-import type { Crypto } from "../crypto.ts";
+import type { Crypto, SigningCrypto } from "../crypto.ts";
 import { decodeSignature } from "../../core/bytes/base64.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { decodeChecked, encodeChecked } from "../../core/bytes/base32.ts";
-import {
-  algorithmOfNkey,
-  decodeMlDsaNkey,
-  encodeMlDsaId,
-  encodeMlDsaKey,
-} from "../../core/bytes/ml-dsa-nkey.ts";
+import { algorithmOfNkey, decodeMlDsaNkey, encodeMlDsaId } from "../../core/bytes/ml-dsa-nkey.ts";
 import { allowsKeys, mlDsaOf, NEEDS_ML_DSA } from "./algorithms.ts";
 import type { Requester } from "../../core/contract/contract.ts";
 
@@ -71,7 +66,7 @@ function hasKind(text: string, form: "key" | "id", kind?: KeyKind): boolean {
 }
 
 /** The ID of an ML-DSA public key. Any other text is its own ID. Throws without ML-DSA. */
-export function idOfKey(crypto: Crypto, publicKey: string): string {
+export function idOfKey(crypto: SigningCrypto, publicKey: string): string {
   const long = decodeMlDsaNkey(publicKey);
   return long?.form === "key" ? encodeMlDsaId(long, mlDsaOf(crypto).digest) : publicKey;
 }
@@ -90,21 +85,6 @@ export function decodeSeed(text: string): DecodedKey | null {
   if ((first & 0xf8) !== SEED_PREFIX) return null;
   const kind = KINDS.get(((first & 7) << 5) | ((second & 0xf8) >> 3));
   return kind === undefined ? null : { kind, key: raw.subarray(2) };
-}
-
-/**
- * The public key text that belongs to a seed text; null if the seed is malformed or a curve key.
- */
-export function publicKeyOfSeed(
-  crypto: Pick<Crypto, "publicKey" | "mlDsa">,
-  seed: string,
-): string | null {
-  const long = decodeMlDsaNkey(seed);
-  if (long?.form === "seed")
-    return encodeMlDsaKey(long, mlDsaOf(crypto).publicKey(long.algorithm, long.body));
-  const key = decodeSeed(seed);
-  if (key === null || key.kind === "curve") return null;
-  return encodePublicKey(key.kind, crypto.publicKey(key.key));
 }
 
 /** Verifies a signature of either algorithm. Ed25519 has no `context`. */

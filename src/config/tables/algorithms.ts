@@ -48,11 +48,12 @@ export function mlDsaKeysOf(options: Options): readonly string[] {
     .filter((key) => algorithmOfNkey(key) !== "ed25519");
 }
 
-/** The limit in force. It is raised where a CONNECT may carry a JWT or an ML-DSA signature. */
-export function maxConnectLineOf(options: Options): number {
+/** The limit in force. It is raised where a CONNECT may carry a JWT or an ML-DSA signature, as for a hook. */
+export function maxConnectLineOf(options: Options, hasHook = false): number {
   const { maxConnectLine = 0, maxControlLine, allowedAlgorithms = [] } = options;
   if (maxConnectLine > 0) return maxConnectLine;
   const isLong =
+    hasHook ||
     options.operator.length + options.trustedKeys.length > 0 ||
     Boolean(options.authorization?.authCallout) ||
     allowedAlgorithms.some((name) => name.startsWith("ML-DSA")) ||

@@ -284,7 +284,7 @@ export const OPTIONS = defineSchema<Options, "httpHost" | "pinsNoAccount" | "lis
       connectLine,
       0,
       "hot",
-      "Maximum length of a CONNECT line. By default `max_control_line`, or 64 KiB with an operator, an auth callout or ML-DSA.",
+      "Maximum length of a CONNECT line. By default `max_control_line`, or 64 KiB with an operator, an auth callout, an `authenticate` hook or ML-DSA.",
     ),
     operator: row(
       operators,

@@ -2,9 +2,11 @@
  * The text of ML-DSA (post-quantum) NKeys. After the role letter come `PQ` and a digit for the
  * parameter set. A public key has thousands of characters, so claims name it by an ID, its hash.
  */
+import { base32nopad } from "@scure/base";
 import { decodeChecked, encodeChecked } from "./base32.ts";
 
 export type MlDsaAlgorithm = "ML-DSA-44" | "ML-DSA-65" | "ML-DSA-87";
+export type KeyAlgorithm = MlDsaAlgorithm | "ed25519";
 
 /** The sizes in bytes, by the digit in the text. */
 const PARAMETERS = {
@@ -28,7 +30,7 @@ export interface MlDsaNkey {
 }
 
 /** The algorithm of a key, ID or seed, from its prefix alone. */
-export function algorithmOfNkey(text: string): MlDsaAlgorithm | "ed25519" {
+export function algorithmOfNkey(text: string): KeyAlgorithm {
   return parametersOf(PREFIX.exec(text)?.[3])?.algorithm ?? "ed25519";
 }
 
@@ -66,4 +68,15 @@ export function encodeMlDsaId(
 export function encodeMlDsaKey({ header }: MlDsaNkey, key: Uint8Array): string {
   const bits = header.reduce((all, byte) => (all << 8) | byte, 0) << 5;
   return encodeChecked(Uint8Array.of(bits >>> 24, bits >>> 16, bits >>> 8, ...key));
+}
+
+/** A seed's text. Its header is the five characters of its prefix, padded with zero bits. */
+export function encodeMlDsaSeed(
+  letter: string,
+  algorithm: MlDsaAlgorithm,
+  seed: Uint8Array,
+): string {
+  const [digit] = Object.entries(PARAMETERS).find(([, one]) => one.algorithm === algorithm) ?? [];
+  const header = base32nopad.decode(`S${letter}PQ${digit}AA`);
+  return encodeChecked(Uint8Array.of(...header, ...seed));
 }

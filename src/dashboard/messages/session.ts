@@ -1,8 +1,10 @@
 /** The page's NATS login. The session is kept only in memory, and a seed is never sent. */
-import { fromSeed } from "@nats-io/nkeys";
 import { useEffect, useState } from "preact/hooks";
 import type { Login, MessageViews } from "../../monitoring/dashboard/message-views.ts";
 import { type Failure, request, type Result } from "../api.ts";
+import { findSeed } from "../../auth/keys/creds.ts";
+import { publicKeyOfSeed, signNonce } from "../../auth/keys/key-pair.ts";
+import { scriptSigner } from "../../auth/keys/script-signer.ts";
 
 type Fields = Readonly<Record<string, string>>;
 
@@ -69,15 +71,13 @@ export async function logIn(user: string, secret: string, keyFile: string): Prom
 }
 
 function proofOf(keyFile: string, nonce: string): Partial<Login> | null {
-  const encoder = new TextEncoder();
-  try {
-    const key = fromSeed(encoder.encode(/\bSU[A-Z2-7]{56}\b/.exec(keyFile)?.[0]));
-    const sig = key.sign(encoder.encode(nonce)).toBase64();
-    const jwt = /\beyJ[\w-]+\.[\w-]+\.[\w-]+/.exec(keyFile)?.[0];
-    return jwt === undefined ? { nkey: key.getPublicKey(), sig } : { jwt, sig };
-  } catch {
-    return null;
-  }
+  const seed = findSeed(keyFile) ?? "";
+  const sig = seed.startsWith("SU") ? signNonce(scriptSigner, seed, nonce) : null;
+  if (sig === null) return null;
+  const jwt = /\beyJ[\w-]+\.[\w-]+\.[\w-]+/.exec(keyFile)?.[0];
+  return jwt === undefined
+    ? { nkey: publicKeyOfSeed(scriptSigner, seed) ?? "", sig }
+    : { jwt, sig };
 }
 
 export function logOut(): void {

@@ -6,6 +6,7 @@ export type {
   StreamDevice,
   StreamFleet,
 } from "../../fleet/contract/rows.ts";
+export { credsAuthenticator, nkeyAuthenticator } from "../../platform/clients/authenticators.ts";
 export type { FleetManagerOptions } from "./api.ts";
 export { FleetError, type FleetErrorCode } from "./errors.ts";
 export type { InitOptions, InitReport, StreamReport } from "./init.ts";

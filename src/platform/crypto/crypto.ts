@@ -1,38 +1,26 @@
 /** Implements `Crypto` on Node, with Ed25519 from `node:crypto` and bcrypt in worker threads. */
 import {
   createHash,
-  createPrivateKey,
   createPublicKey,
   randomBytes,
-  sign,
   timingSafeEqual,
   verify,
   type KeyObject,
 } from "node:crypto";
 import { poolThreads } from "../../transports/node/index.ts";
-import type { LoginOrigin, Crypto, MlDsa } from "../../auth/index.ts";
+import type { LoginOrigin, Crypto } from "../../auth/index.ts";
 import type { Millis, WallTime } from "../../core/index.ts";
 import { date, now } from "../../runtime/clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
-import { nodeMlDsa } from "./ml-dsa.ts";
 import type { Requester } from "../../core/contract/contract.ts";
 import { guarded } from "../../core/runtime/guard.ts";
-
-/** The DER headers of private keys (PKCS #8). */
-const PKCS8_HEADERS = {
-  Ed25519: Buffer.from("302e020100300506032b657004220420", "hex"),
-  X25519: Buffer.from("302e020100300506032b656e04220420", "hex"),
-};
+import { NodeSigner } from "./node-signer.ts";
 
 /** Ed25519, SHA-256 and bcrypt of this process; `close` ends the workers. */
-export class NodeCrypto implements Crypto {
+export class NodeCrypto extends NodeSigner implements Crypto {
   readonly passwords = new BcryptPool({ workersMax: 2, waitingMax: 4096 });
   allowedAlgorithms: readonly string[] = [];
-
-  get mlDsa(): MlDsa | undefined {
-    return nodeMlDsa();
-  }
 
   verifyEd25519(publicKey: Uint8Array, signature: Uint8Array, data: Uint8Array): boolean {
     if (publicKey.length !== 32 || signature.length !== 64) return false;
@@ -65,18 +53,6 @@ export class NodeCrypto implements Crypto {
     } catch {
       queueMicrotask(() => done(false));
     }
-  }
-
-  sign(seed: Uint8Array, data: Uint8Array): Uint8Array {
-    return sign(null, data, privateKeyObject(seed));
-  }
-
-  publicKey(seed: Uint8Array): Uint8Array {
-    return publicHalf(privateKeyObject(seed));
-  }
-
-  curvePublicKey(seed: Uint8Array): Uint8Array {
-    return publicHalf(importSeed("X25519", seed));
   }
 
   bcryptCompare(plain: string, hash: string, from: LoginOrigin, then: (ok: boolean) => void): void {
@@ -123,28 +99,4 @@ function publicKeyObject(key: Uint8Array): KeyObject {
   if (publicKeys.size >= MAX_PUBLIC_KEYS) publicKeys.clear();
   publicKeys.set(x, made);
   return made;
-}
-
-/** A cache of this process's few signing keys. Parsing one costs much more than a signature. */
-const privateKeys = new Map<string, KeyObject>();
-const MAX_PRIVATE_KEYS = 16;
-
-function privateKeyObject(seed: Uint8Array): KeyObject {
-  const name = Buffer.from(seed.buffer, seed.byteOffset, seed.length).toString("latin1");
-  const known = privateKeys.get(name);
-  if (known !== undefined) return known;
-  const made = importSeed("Ed25519", seed);
-  if (privateKeys.size >= MAX_PRIVATE_KEYS) privateKeys.clear();
-  privateKeys.set(name, made);
-  return made;
-}
-
-function importSeed(crv: keyof typeof PKCS8_HEADERS, seed: Uint8Array): KeyObject {
-  const key = Buffer.concat([PKCS8_HEADERS[crv], seed]);
-  return createPrivateKey({ key, format: "der", type: "pkcs8" });
-}
-
-function publicHalf(key: KeyObject): Uint8Array {
-  const { x = "" } = createPublicKey(key).export({ format: "jwk" });
-  return Uint8Array.from(Buffer.from(x, "base64url"));
 }

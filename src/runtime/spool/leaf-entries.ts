@@ -4,7 +4,7 @@ import type { Link } from "../../core/index.ts";
 
 type Entries = readonly LeafSpoolOptions[];
 
-const USER_KEY = /^U[A-Z2-7]{55}$/;
+const USER_KEY = /^U(?:[A-Z2-7]{55}|PQ[235][A-Z2-7]{56,})$/;
 
 class EntryIndex {
   readonly templates: Entries;

@@ -6,7 +6,7 @@
 /** Members whose name changes at each start must not fill the memory. The oldest is dropped. */
 const MAX_MEMBERS = 256;
 /** A member without a `server_name` has its ID as its name. */
-const SERVER_ID = /^N[A-Z2-7]{55}$/;
+const SERVER_ID = /^N(?:[A-Z2-7]{55}|PQ[235][A-Z2-7]{56,})$/;
 
 export class KnownMembers {
   readonly #names = new Set<string>();

@@ -37,7 +37,7 @@ export class Challenges {
   }
 
   /** Takes `<challenge>.<signature>` once. Throws a `Refusal`. */
-  redeem(proof: string, account: string, action: Action): void {
+  redeem(proof: string, account: string, action: Action, publicKey = account): void {
     const end = proof.lastIndexOf(".");
     const challenge = proof.slice(0, Math.max(end, 0));
     const refuse = (why: string): Refusal => new Refusal(401, "BAD_PROOF", why);
@@ -49,7 +49,7 @@ export class Challenges {
     if (Number(until) < now) throw refuse("the challenge has expired: ask for a new one");
     if (forAction !== action) throw refuse(`the challenge is for ${forAction}, not for ${action}`);
     if (forAccount !== account) throw refuse("the challenge is for another account");
-    const fault = signatureFault(this.#crypto, account, proof.slice(end + 1), {
+    const fault = signatureFault(this.#crypto, publicKey, proof.slice(end + 1), {
       nonce: challenge,
       kind: "client",
     });

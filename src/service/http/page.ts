@@ -49,7 +49,7 @@ const BODY = `<header>
     <form id="ask">
       <label for="id">Public key of the account</label>
       <div class="row">
-        <input id="id" required pattern="A[A-Z2-7]{55}" autocomplete="off" autocapitalize="characters" spellcheck="false" placeholder="A…" aria-describedby="id-hint" title="56 characters that begin with A">
+        <input id="id" required pattern="A[A-Z2-7]{55,110}" autocomplete="off" autocapitalize="characters" spellcheck="false" placeholder="A…" aria-describedby="id-hint" title="56 characters that begin with A">
         <button>Continue</button>
       </div>
       <p class="note" id="id-hint"><kbd>nsc describe account</kbd> shows it as Account ID.</p>

@@ -1,12 +1,12 @@
 /** Connects the service to its hub, in process or over the network. */
 import { readFileSync } from "node:fs";
-import type { Authenticator, NatsConnection } from "@nats-io/transport-node";
-import { type Crypto, sections, signNonce } from "../../auth/index.ts";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { connectOverTcp } from "../../platform/clients/client-transport.ts";
 import { connectInProcess } from "../../platform/clients/connect.ts";
 import type { InProcessConnector } from "../../runtime/program/in-process.ts";
 import { systemRoots, trustAnchors } from "../../transports/node/index.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
+import { credsAuthenticator } from "../../platform/clients/authenticators.ts";
 
 const TIMEOUT = 5000;
 /** Two unanswered PINGs end the connection, so a member that dies silently is left within 12 s. */
@@ -18,17 +18,11 @@ const MAX_MEMBERS = 32;
 export async function connectToHub(
   folder: ServiceFolder,
   hub: InProcessConnector | string,
-  crypto: Crypto,
   certificateName?: string,
 ): Promise<NatsConnection> {
-  const [jwt = "", seed = ""] = sections(folder.creds);
-  // The client signs in JavaScript, which would take much of the start time.
-  const authenticator: Authenticator = (nonce = "") => {
-    return { jwt, nkey: "", sig: signNonce(crypto, seed, nonce) ?? "" };
-  };
   // Requests are cheaper without async stack traces.
   const options = {
-    authenticator,
+    authenticator: credsAuthenticator(folder.creds),
     reconnect: false,
     name: "frond service",
     noAsyncTraces: true,

@@ -20,6 +20,8 @@ import {
   DELETED_JWT,
   readAccount,
   type Crypto,
+  type KeysById,
+  VERIFIED_LATER,
 } from "../../auth/index.ts";
 import { printable } from "../../core/index.ts";
 import { bareClaims, claimsWithKeys, CLOSED_TAG } from "../closed-token.ts";
@@ -58,6 +60,9 @@ export interface Delivery {
   readonly signedAt: number;
   /** The keys whose tokens are the service's own. */
   readonly operators: readonly string[];
+  readonly operatorKeys: KeysById | undefined;
+  /** The account's own key, if that is an ML-DSA key. */
+  readonly publicKey: string | undefined;
   /** The claims of the account's file; null if it is unreadable or the account is deleted. */
   ownerClaims(): Promise<OwnerClaims | null>;
   sign(claims: OwnerClaims, limits: Limits): string;
@@ -159,7 +164,7 @@ export class TokenDelivery {
     const isExpired = expires > 0 && expires <= now;
     const isEarly = notBefore > 0 && notBefore > now - MAX_SKEW;
     if (!isExpired && !isEarly) return this.#give(jwt);
-    const claims = storedClaims(this.#deps.crypto, jwt);
+    const claims = storedClaims(this.#deps.crypto, jwt, what.operatorKeys);
     if (claims === null) return "its token is damaged";
     // The two tokens leave together, so that no login gets between them.
     const first = isExpired ? this.#bare(what) : what.sign(undated(claims), what.limits);
@@ -169,7 +174,11 @@ export class TokenDelivery {
 
   /** Steps 2 and 3. Returns true if the account's limits are in force. */
   async #limit(what: Delivery): Promise<Verdict> {
-    const held = decodeWhole(this.#deps.crypto, (await this.#newest())?.jwt ?? "");
+    const held = decodeWhole(
+      this.#deps.crypto,
+      (await this.#newest())?.jwt ?? "",
+      what.operatorKeys,
+    );
     if (!held.ok || !what.operators.includes(held.claims.issuer))
       return "the servers show no token of the account";
     const claims = ownerClaimsOf(held.claims);
@@ -187,7 +196,7 @@ export class TokenDelivery {
   }
 
   #bare(what: Delivery): string {
-    const claims = bareClaims(this.#account);
+    const claims = bareClaims(this.#account, what.publicKey);
     if (what.token !== "deleted") return what.sign(claims, closedLimits(what.limits));
     // nats-server, which any cluster may contain, fails `/healthz` for files without JetStream.
     const { go = "", cluster } = this.#deps.hub.connection.info ?? {};
@@ -222,7 +231,7 @@ export class TokenDelivery {
 }
 
 function isValid(crypto: Crypto, jwt: string): boolean {
-  const decoded = decodeAs(crypto, jwt, readAccount);
+  const decoded = decodeAs(crypto, jwt, readAccount, VERIFIED_LATER);
   if (!decoded.ok) return false;
   return accountIssues(crypto, decoded.claims, crypto.now()).every(
     ({ level }) => level !== "error",

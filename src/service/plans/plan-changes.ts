@@ -38,8 +38,8 @@ export interface PlanChangeDeps {
 const VERIFY_WITHIN = 24 * 60 * 60;
 const HOUR = 3_600_000;
 const MAILS_AN_HOUR = 10;
-/** The token in a mail is the account's public key followed by a secret. */
-const ACCOUNT_LENGTH = 56;
+/** The token in a mail is the account's key or ID, followed by a secret of this many characters. */
+const SECRET_LENGTH = 24;
 
 export class PlanChanges {
   readonly #registry: ServiceAccounts;
@@ -69,14 +69,14 @@ export class PlanChanges {
 
   /** Completes a pending change with the token from its verification mail. */
   async verify(token: string): Promise<AccountRow> {
-    const account = token.slice(0, ACCOUNT_LENGTH);
-    const secret = token.slice(ACCOUNT_LENGTH);
+    const account = token.slice(0, -SECRET_LENGTH);
+    const secret = token.slice(-SECRET_LENGTH);
     const wrong = new Refusal(
       400,
       "BAD_TOKEN",
       "this link is not valid (any more): choose the plan again to get a new one",
     );
-    if (secret === "") throw wrong;
+    if (account === "") throw wrong;
     return this.#mutex.take(account, async () => {
       const row = this.#find(account, secret);
       if (row?.pending === null || row?.pending === undefined) throw wrong;
@@ -122,7 +122,7 @@ export class PlanChanges {
       );
     }
     await this.#approve("asked", row, plan, email);
-    const secret = encodeBase64Url(crypto.randomBytes(18));
+    const secret = encodeBase64Url(crypto.randomBytes((SECRET_LENGTH * 3) / 4));
     try {
       await this.#deps.send(verification(row, plan, email, this.#deps.verifyUrl(account + secret)));
     } catch {

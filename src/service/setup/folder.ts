@@ -6,9 +6,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
   decoratedJwt,
-  publicKeyOfSeed,
+  keyPairOf,
   type Crypto,
   type OperatorClaims,
+  type KeyPair,
 } from "../../auth/index.ts";
 import { loadConfig, type LoadedOptions } from "../../config/index.ts";
 import { decodeOperator, nodeHost } from "../../platform/host.ts";
@@ -17,7 +18,6 @@ import { refuseUnprotected } from "../../server/login/peer-ports.ts";
 import { hostBelow, withPathsBelow } from "./folder-paths.ts";
 import type { Certificate } from "../http/http-server.ts";
 import { ServiceBlock, type ServiceOptions } from "../options.ts";
-import type { Signer } from "../posted-token.ts";
 
 export const FILES = {
   config: "service.conf",
@@ -35,7 +35,7 @@ export interface ServiceFolder {
   readonly publicUrl: string;
   readonly operatorJwt: string;
   readonly operator: OperatorClaims;
-  readonly signer: Signer;
+  readonly signer: KeyPair;
   readonly certificate: Certificate | null;
   readonly creds: string;
 }
@@ -92,24 +92,25 @@ function readCertificate(
   return { cert: readText(pair.certFile), key: readText(pair.keyFile) };
 }
 
-/** The files of a folder that hold seeds, by public key. */
-export function seedFiles(dir: string, crypto: Crypto): ReadonlyMap<string, string> {
+/** The seeds in a folder, by the name of their key. */
+export function seedFiles(
+  dir: string,
+  crypto: Crypto,
+): ReadonlyMap<string, KeyPair & { path: string }> {
   const files = readdirSync(dir).filter((name) => name.endsWith(".nk"));
   return new Map(
     files.flatMap((name) => {
       const path = join(dir, name);
-      const key = publicKeyOfSeed(crypto, readText(path).trim());
-      return key === null ? [] : [[key, path] as const];
+      const pair = keyPairOf(crypto, readText(path).trim());
+      return pair === null ? [] : [[pair.key, { ...pair, path }] as const];
     }),
   );
 }
 
 /** The operator's newest signing key whose seed is in the folder. */
-function findSigner(dir: string, operator: OperatorClaims, crypto: Crypto): Signer {
-  const files = seedFiles(dir, crypto);
-  for (const key of operator.signingKeys.toReversed()) {
-    const file = files.get(key);
-    if (file !== undefined) return { key, seed: readText(file).trim() };
-  }
+function findSigner(dir: string, operator: OperatorClaims, crypto: Crypto): KeyPair {
+  const pairs = seedFiles(dir, crypto);
+  const signer = operator.signingKeys.flatMap((key) => pairs.get(key) ?? []).at(-1);
+  if (signer !== undefined) return signer;
   throw new Error(`${dir} has no seed for any of the signing keys that ${FILES.operator} names`);
 }

@@ -6,13 +6,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { messageOf } from "../../core/index.ts";
-import {
-  encodePublicKey,
-  encodeSeed,
-  encodeJwt,
-  type Crypto,
-  type KeyKind,
-} from "../../auth/index.ts";
+import { encodeJwt, type Crypto, newKey, publicKeyClaim } from "../../auth/index.ts";
 import { nodeHost } from "../../platform/host.ts";
 import { syncDirectorySync, tryMakeFolders } from "../../platform/files/durable-folders.ts";
 import { writeSynced } from "../../platform/files/atomic-write.ts";
@@ -23,6 +17,7 @@ import { serviceConfText } from "./init-config.ts";
 import { readPlans } from "../options.ts";
 import { DEFAULT_PLANS, type Plan } from "../plans/plan.ts";
 import { freePorts } from "../../platform/free-ports.ts";
+import type { KeyAlgorithm } from "../../core/bytes/ml-dsa-nkey.ts";
 
 export interface InitOptions {
   readonly name: string;
@@ -34,25 +29,13 @@ export interface InitOptions {
   readonly tls: { readonly cert: string; readonly key: string } | null;
   /** A file from which to copy the `plans`. */
   readonly plans: string | null;
-}
-
-export interface NewKey {
-  readonly seed: string;
-  readonly key: string;
+  readonly algorithm?: KeyAlgorithm;
 }
 
 export interface Initialised {
   readonly dir: string;
   readonly accountServerUrl: string;
   readonly operatorKey: string;
-}
-
-export function newKey(crypto: Crypto, kind: KeyKind): NewKey {
-  const seed = crypto.randomBytes(32);
-  return {
-    seed: encodeSeed(kind, seed),
-    key: encodePublicKey(kind, crypto.publicKey(seed)),
-  };
 }
 
 /** Creates the folder. On failure it removes what it wrote and rejects with a one-line error. */
@@ -115,7 +98,11 @@ function writeFolder(
   plans: readonly Plan[],
   crypto: Crypto,
 ): Initialised {
-  const [operator, signing] = [newKey(crypto, "operator"), newKey(crypto, "operator")];
+  const [operator, signing] = [
+    newKey(crypto, "operator", options.algorithm),
+    newKey(crypto, "operator", options.algorithm),
+  ];
+  // A hub admits the service before it has the system account's JWT, which an ML-DSA key would need.
   const [system, user] = [newKey(crypto, "account"), newKey(crypto, "user")];
   const { name, host, nats, http, publicUrl, tls } = options;
   const secure = tls !== null;
@@ -129,7 +116,8 @@ function writeFolder(
     name,
     sub: operator.key,
     nats: {
-      signing_keys: [signing.key],
+      ...publicKeyClaim(operator),
+      signing_keys: [signing.publicKey],
       account_server_url: accountServerUrl,
       operator_service_urls: [`${secure ? "tls" : "nats"}://${hostInUrl(advertisedHost)}:${nats}`],
       system_account: system.key,

@@ -5,13 +5,15 @@ import {
   decodeWhole,
   decoratedJwt,
   encodeJwt,
-  publicKeyOfSeed,
+  idOfKey,
+  keyPairOf,
   type Crypto,
+  newKey,
 } from "../../auth/index.ts";
 import { writeAtomicallySync } from "../../platform/files/atomic-write.ts";
 import { syncDirectorySync } from "../../platform/files/durable-folders.ts";
 import { FILES, seedFiles } from "./folder.ts";
-import { newKey } from "./init.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 
 export interface Rotation {
   /** Where the operator's own seed is. */
@@ -32,16 +34,16 @@ export function rotateSigningKey(
   if (!decoded.ok) throw new Error(`${file}: ${decoded.error}`);
   const { subject, name, nats } = decoded.claims;
   const seed = readFileSync(operatorKey, "utf8").trim();
-  if (publicKeyOfSeed(crypto, seed) !== subject) {
+  if (keyPairOf(crypto, seed)?.key !== subject) {
     throw new Error(`${operatorKey} is not the seed of the operator ${subject}`);
   }
   const before = Array.isArray(nats["signing_keys"]) ? nats["signing_keys"].map(String) : [];
   const keys = retire ? before.slice(-1) : [...before];
   if (!retire) {
-    const signing = newKey(crypto, "operator");
+    const signing = newKey(crypto, "operator", algorithmOfNkey(subject));
     // The seed must be on the disk before the token that names its key.
     writeAtomicallySync(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`);
-    keys.push(signing.key);
+    keys.push(signing.publicKey);
   }
   const jwt = encodeJwt(crypto, seed, subject, {
     iat: Math.floor(crypto.now() / 1000),
@@ -50,9 +52,9 @@ export function rotateSigningKey(
     nats: { ...nats, signing_keys: keys },
   });
   writeAtomicallySync(file, `${jwt}\n`, { mode: 0o644 });
-  for (const [key, path] of seedFiles(join(root, FILES.keys), crypto)) {
-    if (before.includes(key) && !keys.includes(key)) rmSync(path);
+  for (const { publicKey, path } of seedFiles(join(root, FILES.keys), crypto).values()) {
+    if (before.includes(publicKey) && !keys.includes(publicKey)) rmSync(path);
   }
   syncDirectorySync(join(root, FILES.keys));
-  return keys.at(-1) ?? "";
+  return idOfKey(crypto, keys.at(-1) ?? "");
 }

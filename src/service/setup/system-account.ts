@@ -1,13 +1,12 @@
 /**
  * Builds the system account's JWT as nsc does, with exports that let accounts monitor themselves.
  */
-import { encodeJwt, type Crypto } from "../../auth/index.ts";
+import { encodeJwt, type Crypto, type KeyPair } from "../../auth/index.ts";
 import { completeLimits } from "../plans/plan.ts";
-import type { Signer } from "../posted-token.ts";
 
 const DOCS = "https://docs.nats.io/nats-server/configuration/sys_accounts";
 
-export function systemAccountJwt(crypto: Crypto, signer: Signer, account: string): string {
+export function systemAccountJwt(crypto: Crypto, signer: KeyPair, account: string): string {
   const common = { account_token_position: 3, info_url: DOCS };
   return encodeJwt(crypto, signer.seed, signer.key, {
     iat: Math.floor(crypto.now() / 1000),

@@ -36,6 +36,8 @@ export interface AccountRow {
   readonly pending: PendingPlan | null;
   /** Why the operator suspended the account; absent or "" if no reason was given. */
   readonly reason?: string;
+  /** The account's own key if that is an ML-DSA key. It is needed even when the token is lost. */
+  readonly publicKey?: string | undefined;
 }
 
 /** The state to display. `blocked` is an active account whose monthly data is used up. */
@@ -66,6 +68,7 @@ const SAVED = struct("account", {
   state: string,
   blocked: string,
   reason: string,
+  publicKey: string,
 });
 
 /** Reads a row of a backup, without a pending plan. Returns an error text if it is invalid. */
@@ -77,7 +80,16 @@ export function readSavedRow(json: string): AccountRow | string {
   const state = STATES.find((each) => each === row.state) ?? "suspended";
   const times = { postedAt, takenAt, signedAt };
   const status = { state, blocked, pending: null, ...(row.reason ? { reason: row.reason } : {}) };
-  return { account, name, plan, email, ...times, mark: "", ...status };
+  return {
+    account,
+    name,
+    plan,
+    email,
+    ...times,
+    mark: "",
+    ...status,
+    ...(row.publicKey && { publicKey: row.publicKey }),
+  };
 }
 
 /** The reason for a change, as recorded in the journal. */

@@ -6,11 +6,11 @@ import { createServer } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { accountJwt } from "./registry.ts";
 import { mailOf } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 interface SignedAccount {
   readonly nats: { readonly limits: Readonly<Record<string, unknown>> };

@@ -3,8 +3,8 @@ import { match, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { signChallenge } from "../../../src/cli/frond/client/account-service-client.ts";
 import { Challenges } from "../../../src/service/http/challenges.ts";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { accountJwt, crypto } from "./registry.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 test("a service cannot have a token, a nonce or another account's challenge signed", () => {
   const [account, other] = [newKey(crypto, "account"), newKey(crypto, "account")];

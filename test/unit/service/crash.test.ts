@@ -1,8 +1,7 @@
 /** What was answered is kept: the store's machine stopped at every single step, in memory. */
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { decodeWhole } from "../../../src/auth/index.ts";
-import { newKey } from "../../../src/service/setup/init.ts";
+import { decodeWhole, newKey } from "../../../src/auth/index.ts";
 import { encodeIndex } from "../../../src/service/store/store-index.ts";
 import { accountJwt, crypto, openRegistry, system } from "./registry.ts";
 import { MemoryDisk } from "./memory-disk.ts";

@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { HubLink } from "../../../src/service/hub/hub-link.ts";
-import type { NewKey } from "../../../src/service/setup/init.ts";
 import { BackgroundPacer } from "../../../src/service/background-pacer.ts";
 import { accountJwt, crypto } from "./registry.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import type { AccountKey } from "../../../src/cli/frond/client/account-service-client.ts";
 
 const VALUES = [
   null,
@@ -52,7 +52,7 @@ slowTest(
     );
     const { limits: _limits, usage: _usage, ...row } = shown.body;
     const restore = `/api/v1/admin/accounts/${account.key}/restore`;
-    const doors: readonly [string, string, NewKey | null, string, Record<string, unknown>][] = [
+    const doors: readonly [string, string, AccountKey | null, string, Record<string, unknown>][] = [
       ["POST", "/api/v1/challenges", null, "", { account: account.key, action: "show" }],
       ["POST", "/api/v1/verify", null, "", { token: `${account.key}secret` }],
       [

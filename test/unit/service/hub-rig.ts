@@ -142,7 +142,7 @@ export class HubRig {
   async startService(): Promise<void> {
     const log = (_level: string, text: string): void => void this.lines.push(text);
     const folder = readServiceFolder(this.dir, crypto);
-    const dial = () => connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
+    const dial = () => connectToHub(folder, `nats://127.0.0.1:${this.#port}`);
     this.#service =
       this.#kind === "built-in"
         ? await startService(this.dir, { log })
@@ -157,7 +157,7 @@ export class HubRig {
   /** A client of the system account. */
   async system(): Promise<NatsConnection> {
     const folder = readServiceFolder(this.dir, crypto);
-    const connection = await connectToHub(folder, `nats://127.0.0.1:${this.#port}`, crypto);
+    const connection = await connectToHub(folder, `nats://127.0.0.1:${this.#port}`);
     this.#t.after(() => connection.close());
     return connection;
   }

@@ -21,7 +21,7 @@ slowTest("a hub that demands TLS needs a trusted certificate for its address", a
     const { server } = await start(t, { tls: { ...certificate, timeout: 120_000 } });
     return new URL(server.clientUrl).host;
   };
-  const connect = async (url: string) => (await connectToHub(folder, url, crypto)).close();
+  const connect = async (url: string) => (await connectToHub(folder, url)).close();
 
   const trusted = await hubWith("IP:127.0.0.1");
   await connect(`nats://${trusted}`);

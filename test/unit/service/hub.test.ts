@@ -9,13 +9,13 @@ import { connect } from "@nats-io/transport-node";
 import { startServer } from "../../../src/server/index.ts";
 import { HttpServer } from "../../../src/service/http/http-server.ts";
 import { DEFAULT_HTTP_LIMITS } from "../../../src/service/options.ts";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { natsServer, ServerUnderTest, skipWithout, until } from "../../interop/servers.ts";
 import { makeCertificates } from "../transports/certificates.ts";
 import { accountJwt, crypto, userOf } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 slowTest(
   "a push without a reachable hub is stored, reported, and forwarded later",

@@ -3,9 +3,8 @@ import { equal, ok } from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { type TestContext } from "node:test";
-import { decodeWhole } from "../../../src/auth/index.ts";
+import { decodeWhole, newKey, type KeyPair } from "../../../src/auth/index.ts";
 import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
-import { newKey, type NewKey } from "../../../src/service/setup/init.ts";
 import { accountJwt } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
 import { reservePorts } from "../../support/ports.ts";
@@ -28,7 +27,7 @@ const ALONE = { connection: "close" };
 
 const crypto = new NodeCrypto();
 
-async function push(url: string, account: NewKey, description: string): Promise<number> {
+async function push(url: string, account: KeyPair, description: string): Promise<number> {
   const iat = Math.floor(Date.now() / 1000);
   const body = accountJwt(account, { name: "A", iat, nats: { description } });
   const request = { method: "POST", body, headers: ALONE };
@@ -36,7 +35,7 @@ async function push(url: string, account: NewKey, description: string): Promise<
 }
 
 /** The number that the served token carries; 0 without a token. */
-async function servedRound(url: string, { key }: NewKey): Promise<number> {
+async function servedRound(url: string, { key }: KeyPair): Promise<number> {
   const answer = await fetch(`${url}/jwt/v1/accounts/${key}`, { headers: ALONE });
   if (answer.status === 404) return 0;
   const decoded = decodeWhole(crypto, await answer.text());

@@ -3,13 +3,13 @@ import { doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { accountJwt, crypto } from "./registry.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { MailServer } from "./mail-server.ts";
 import { Person, TestService } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 /** A service that sends through this mail server. */
 async function rigWith(t: TestContext, smtp: string, from = "us@example.com"): Promise<Rig> {

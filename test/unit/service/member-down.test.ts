@@ -6,7 +6,6 @@ import { connect } from "@nats-io/transport-node";
 import { connectToHub, hubConnector } from "../../../src/service/hub/hub-connection.ts";
 import { initService } from "../../../src/service/index.ts";
 import { readServiceFolder } from "../../../src/service/setup/folder.ts";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { frondCli, frondServer, ServerUnderTest } from "../../interop/servers.ts";
 import { start } from "../server/peers.ts";
@@ -15,6 +14,7 @@ import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/slow.ts";
 import { accountJwt, crypto, userOf } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 /** Two members, and a service with the account `shop` that knows only the first. */
 async function cluster(t: TestContext) {
@@ -86,7 +86,7 @@ test("an announced member must be of the same cluster, and TLS checks the config
   const names = new Set<string | undefined>();
   const dial = hubConnector(one.server.clientUrl.replace("127.0.0.1", "localhost"), (url, name) => {
     names.add(name);
-    return connectToHub(folder, url, crypto, name);
+    return connectToHub(folder, url, name);
   });
   await (await dial()).close();
   await one.server.stop();
@@ -101,7 +101,7 @@ test("an announced member must be of the same cluster, and TLS checks the config
 test("`--hub` takes several URLs", async (t) => {
   const folder = readServiceFolder((await initService(join(directory(), "ngs"))).dir, crypto);
   const [[down], { server }] = [await reservePorts(1), await start(t, { serverName: "up" })];
-  const hub = await connectToHub(folder, `nats://127.0.0.1:${down}, ${server.clientUrl}`, crypto);
+  const hub = await connectToHub(folder, `nats://127.0.0.1:${down}, ${server.clientUrl}`);
   equal(hub.info?.server_name, "up");
   await hub.close();
 });

@@ -3,11 +3,11 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { accountJwt } from "./registry.ts";
 import { Person } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 async function pushNew(rig: Rig): Promise<string> {
   const key = newKey(rig.crypto, "account");

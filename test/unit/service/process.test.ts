@@ -3,9 +3,8 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
-import { decodeWhole, type WholeJwt } from "../../../src/auth/index.ts";
+import { decodeWhole, type WholeJwt, newKey, type KeyPair } from "../../../src/auth/index.ts";
 import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
-import { newKey, type NewKey } from "../../../src/service/setup/init.ts";
 import { frondCli } from "../../interop/servers.ts";
 import { accountJwt, userOf } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
@@ -20,13 +19,13 @@ async function init(): Promise<{ person: Person; dir: string }> {
   return { person, dir: join(person.home, "ngs") };
 }
 
-async function push(url: string, account: NewKey, description: string): Promise<number> {
+async function push(url: string, account: KeyPair, description: string): Promise<number> {
   const jwt = accountJwt(account, { name: "A", iat: now(), nats: { description } });
   const path = `${url}/jwt/v1/accounts/${account.key}`;
   return (await fetch(path, { method: "POST", body: jwt })).status;
 }
 
-async function served(url: string, { key }: NewKey): Promise<WholeJwt | null> {
+async function served(url: string, { key }: KeyPair): Promise<WholeJwt | null> {
   const answer = await fetch(`${url}/jwt/v1/accounts/${key}`);
   const decoded = decodeWhole(crypto, await answer.text());
   return decoded.ok ? decoded.claims : null;

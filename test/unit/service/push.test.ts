@@ -1,8 +1,13 @@
 /** What may be pushed, what is refused and in which words, and what the service makes of a token. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { suite, test } from "node:test";
-import { decodeWhole, encodeJwt, type WholeJwt } from "../../../src/auth/index.ts";
-import { newKey, type NewKey } from "../../../src/service/setup/init.ts";
+import {
+  decodeWhole,
+  encodeJwt,
+  type WholeJwt,
+  newKey,
+  type KeyPair,
+} from "../../../src/auth/index.ts";
 import { DEFAULT_PLANS } from "../../../src/service/plans/plan.ts";
 import { Refusal } from "../../../src/service/refusal.ts";
 import {
@@ -32,7 +37,7 @@ const flipped = (jwt: string): string => {
   return jwt.slice(0, at) + (jwt.charAt(at) === "A" ? "B" : "A") + jwt.slice(at + 1);
 };
 
-const own = (claims: Claims, by?: NewKey): string => accountJwt(account, claims, by);
+const own = (claims: Claims, by?: KeyPair): string => accountJwt(account, claims, by);
 const exporting = (...subjects: string[]): Claims => ({
   nats: { exports: subjects.map((subject) => ({ name: "e", subject, type: "stream" })) },
 });

@@ -1,12 +1,11 @@
 /** A registry of accounts over a disk in memory, and the people who post to it. */
 import { type Authenticator, credsAuthenticator } from "@nats-io/nats-core";
-import { encodeJwt, publicKeyOfSeed } from "../../../src/auth/index.ts";
+import { encodeJwt, newKey, type KeyPair, publicKeyClaim } from "../../../src/auth/index.ts";
 import { wallTime, type WallTime } from "../../../src/core/index.ts";
 import { NodeCrypto } from "../../../src/platform/crypto/crypto.ts";
 import { ServiceAccounts, type AccountsSettings } from "../../../src/service/accounts.ts";
 import { AccountStore } from "../../../src/service/store/account-store.ts";
 import { credsText } from "../../../src/auth/keys/creds-text.ts";
-import { newKey, type NewKey } from "../../../src/service/setup/init.ts";
 import { BackgroundPacer } from "../../../src/service/background-pacer.ts";
 import { DEFAULT_PLANS } from "../../../src/service/plans/plan.ts";
 import { MemoryDisk } from "./memory-disk.ts";
@@ -29,9 +28,9 @@ export class TestCrypto extends NodeCrypto {
 }
 
 export const crypto = new TestCrypto();
-export const operator: NewKey = newKey(crypto, "operator");
-export const signing: NewKey = newKey(crypto, "operator");
-export const system: NewKey = newKey(crypto, "account");
+export const operator: KeyPair = newKey(crypto, "operator");
+export const signing: KeyPair = newKey(crypto, "operator");
+export const system: KeyPair = newKey(crypto, "account");
 
 const SETTINGS: AccountsSettings = {
   signer: signing,
@@ -89,20 +88,20 @@ export interface Claims {
 const UNLIMITED = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, conn: -1, leaf: -1 };
 
 /** An account's token as nsc writes it, signed by the account or by another key. */
-export function accountJwt(account: NewKey, claims: Claims = {}, by: NewKey = account): string {
+export function accountJwt(account: KeyPair, claims: Claims = {}, by: KeyPair = account): string {
   const { name = "A", iat = crypto.seconds, exp, sub = account.key, nats = {} } = claims;
   const limits = { ...UNLIMITED, wildcards: true };
-  return encodeJwt(crypto, by.seed, publicKeyOfSeed(crypto, by.seed) ?? "", {
+  return encodeJwt(crypto, by.seed, by.key, {
     iat,
     name,
     sub,
     ...(exp !== undefined && { exp }),
-    nats: { limits, type: "account", version: 2, ...nats },
+    nats: { ...publicKeyClaim(account), limits, type: "account", version: 2, ...nats },
   });
 }
 
 /** A new user of an account, as clients log in. */
-export function userOf(account: NewKey): Authenticator {
+export function userOf(account: KeyPair): Authenticator {
   const user = newKey(crypto, "user");
   const nats = { subs: -1, data: -1, payload: -1, type: "user", version: 2 };
   const claims = { iat: Math.floor(Date.now() / 1000), name: "u", sub: user.key, nats };

@@ -3,12 +3,14 @@ import { equal } from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { signNonce } from "../../../src/auth/index.ts";
+import { signNonce, newKey, type KeyPair } from "../../../src/auth/index.ts";
 import { readServiceFolder } from "../../../src/service/setup/folder.ts";
-import { initService, newKey, type NewKey } from "../../../src/service/setup/init.ts";
+import { initService } from "../../../src/service/setup/init.ts";
 import { AccountService } from "../../../src/service/service.ts";
 import { accountJwt, TestCrypto } from "./registry.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import type { KeyAlgorithm } from "../../../src/core/bytes/ml-dsa-nkey.ts";
+import type { AccountKey } from "../../../src/cli/frond/client/account-service-client.ts";
 
 export interface Answer {
   readonly status: number;
@@ -24,14 +26,14 @@ export class Rig {
   #service: AccountService | null = null;
   url = "";
 
-  static async start(t: TestContext): Promise<Rig> {
+  static async start(t: TestContext, algorithm: KeyAlgorithm = "ed25519"): Promise<Rig> {
     const rig = new Rig();
     // Before the folder goes.
     t.after(() => rig.stop());
     rig.dir = join(directory(), "ngs");
     const ports = { nats: -1, leafnodes: -1, http: -1 };
     const options = { name: "O", host: "127.0.0.1", publicUrl: null, tls: null, plans: null };
-    await initService(rig.dir, { ...options, ...ports }, rig.crypto);
+    await initService(rig.dir, { ...options, ...ports, algorithm }, rig.crypto);
     // Only the signing key is needed from now on.
     rmSync(join(rig.dir, "keys/operator.nk"));
     await rig.startService();
@@ -72,20 +74,20 @@ export class Rig {
     return { status: answer.status, text, body: isJson ? JSON.parse(text) : {} };
   }
 
-  async account(name = "A"): Promise<NewKey> {
+  async account(name = "A"): Promise<KeyPair> {
     const key = newKey(this.crypto, "account");
     const jwt = accountJwt(key, { name, iat: this.crypto.seconds });
     equal((await this.ask("POST", `/jwt/v1/accounts/${key.key}`, jwt)).status, 200);
     return key;
   }
 
-  async proof(key: NewKey, action: string, by = key): Promise<string> {
+  async proof(key: AccountKey, action: string, by = key): Promise<string> {
     const asked = { account: key.key, action };
     const { challenge } = (await this.ask("POST", "/api/v1/challenges", asked)).body;
     return this.sign(by, String(challenge));
   }
 
-  sign({ seed }: NewKey, challenge: string): string {
+  sign({ seed }: AccountKey, challenge: string): string {
     return `${challenge}.${signNonce(this.crypto, seed, challenge) ?? ""}`;
   }
 
@@ -97,12 +99,12 @@ export class Rig {
     return this.ask(method, `/api/v1/admin/accounts${path}`, body, proof);
   }
 
-  async edit(key: NewKey, plan: string, email = ""): Promise<Answer> {
+  async edit(key: AccountKey, plan: string, email = ""): Promise<Answer> {
     const path = `/api/v1/accounts/${key.key}/plan`;
     return this.ask("PUT", path, { plan, email }, await this.proof(key, "edit"));
   }
 
-  async planOf(key: NewKey): Promise<unknown> {
+  async planOf(key: AccountKey): Promise<unknown> {
     const path = `/api/v1/accounts/${key.key}`;
     return (await this.ask("GET", path, undefined, await this.proof(key, "show"))).body["plan"];
   }

@@ -6,11 +6,11 @@ import { startServer } from "../../../src/server/index.ts";
 import { initService, startService } from "../../../src/service/index.ts";
 import { ServiceThread } from "../../../src/service/service-thread.ts";
 import { connect } from "@nats-io/transport-node";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { frondCli, Running, until } from "../../interop/servers.ts";
 import { accountJwt, crypto, userOf } from "./registry.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { slowTest } from "../../support/slow.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 slowTest("a service that cannot start says why, and leaves its address free", async () => {
   const dir = join(directory(), "ngs");

@@ -3,7 +3,6 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { ROLE, Signer } from "../../simulated/fuzz/signed/keys.ts";
 import { slowTest } from "../../support/slow.ts";
 import { declarerFor, HubRig, seconds } from "./hub-rig.ts";
@@ -11,6 +10,7 @@ import { MemoryDisk } from "./memory-disk.ts";
 import { accountJwt, crypto, openRegistry } from "./registry.ts";
 import { frondCli } from "../../interop/servers.ts";
 import { Person } from "./rig.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 const FAULTS: Record<string, (file: string, jwt: string, other: string) => void> = {
   // Root can read any file, but not a folder.

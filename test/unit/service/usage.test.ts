@@ -7,8 +7,8 @@ import { completeLimits, DEFAULT_PLANS } from "../../../src/service/plans/plan.t
 import type { Mail } from "../../../src/service/plans/mail.ts";
 import { UsageMeter } from "../../../src/service/plans/usage-meter.ts";
 import { Usage } from "../../../src/service/plans/usage.ts";
-import { newKey } from "../../../src/service/setup/init.ts";
 import { accountJwt, crypto, openRegistry } from "./registry.ts";
+import { newKey } from "../../../src/auth/index.ts";
 
 const NOW = Date.UTC(2026, 11, 17, 12);
 const DAY = 86_400_000;

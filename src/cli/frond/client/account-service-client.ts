@@ -7,7 +7,6 @@ import { signNonce } from "../../../auth/index.ts";
 import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
 import { CliError, errorText } from "../errors.ts";
 import { crypto } from "./nsc-store.ts";
-import type { NewKey } from "../../../service/setup/init.ts";
 import { dialOptions } from "../../../transports/node/tls/tls-options.ts";
 
 const TIMEOUT_MS = 15_000;
@@ -16,6 +15,12 @@ const MAX_ANSWER = 64 * 1024 * 1024;
 export interface Answer {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
+}
+
+/** An account's name, and the seed of its own key. */
+export interface AccountKey {
+  readonly key: string;
+  readonly seed: string;
 }
 
 export class ServiceClient {
@@ -53,7 +58,7 @@ export class ServiceClient {
 
   /** Like `ask`, but authenticates by signing a challenge for one action. */
   async prove(
-    { key, seed }: NewKey,
+    { key, seed }: AccountKey,
     action: string,
     method: string,
     path: string,
@@ -109,7 +114,7 @@ export class ServiceClient {
  * Returns `<challenge>.<signature>`. It signs only well-formed challenges, because a malicious
  * service could otherwise get a JWT signed with the account's key.
  */
-export function signChallenge({ key, seed }: NewKey, challenge: string): string {
+export function signChallenge({ key, seed }: AccountKey, challenge: string): string {
   const [prefix, , account, ...others] = challenge.split(".");
   const signature = signNonce(crypto, seed, challenge);
   if (prefix !== "frond" || account !== key || others.length !== 3 || signature === null) {

@@ -9,14 +9,14 @@ import { existsSync, readFileSync } from "node:fs";
 import type { Authenticator } from "@nats-io/transport-node";
 import {
   jwtAuthenticator,
-  nkeyAuthenticator,
   tokenAuthenticator,
   usernamePasswordAuthenticator,
 } from "@nats-io/transport-node";
 import type { ContextSettings } from "./context-store.ts";
 import { expandPath } from "./context-store.ts";
-import { decoratedJwt, parseCredentials } from "../../../auth/index.ts";
-import { CliError } from "../errors.ts";
+import { decoratedJwt, parseCredentials, findSeed } from "../../../auth/index.ts";
+import { CliError, errorText } from "../errors.ts";
+import { seedAuthenticator } from "../../../platform/clients/authenticators.ts";
 
 /**
  * One authenticator for each kind of credentials in the settings; none for an anonymous connection.
@@ -28,12 +28,13 @@ export function authenticators(settings: ContextSettings): Authenticator[] {
   } else if (settings.creds !== "") {
     result.push(fromCredentials(settings.creds));
   } else if (settings.nkey !== "") {
-    result.push(nkeyAuthenticator(seed(secret(settings.nkey), nameOf(settings.nkey))));
+    result.push(fromSeed(secret(settings.nkey), nameOf(settings.nkey)));
   } else if (settings.user_jwt !== "") {
     const jwt = decoratedJwt(literal(settings.user_jwt));
-    const key =
-      settings.user_seed === "" ? undefined : seed(literal(settings.user_seed), "the user seed");
-    result.push(key === undefined ? jwtAuthenticator(jwt) : jwtAuthenticator(jwt, key));
+    const seed = settings.user_seed;
+    result.push(
+      seed === "" ? jwtAuthenticator(jwt) : fromSeed(literal(seed), "the user seed", jwt),
+    );
   }
   if (settings.token !== "") result.push(tokenAuthenticator(literal(settings.token)));
   return result;
@@ -41,7 +42,7 @@ export function authenticators(settings: ContextSettings): Authenticator[] {
 
 function fromCredentials(reference: string): Authenticator {
   const parsed = parseCredentials(secret(reference));
-  if (typeof parsed !== "string") return jwtAuthenticator(parsed.jwt, Buffer.from(parsed.seed));
+  if (typeof parsed !== "string") return fromSeed(parsed.seed, nameOf(reference), parsed.jwt);
   throw new CliError(`nats: credentials file ${nameOf(reference)} ${parsed}`);
 }
 
@@ -107,11 +108,15 @@ function literal(value: string): string {
   return value.includes("/") && existsSync(value) ? readSecret(value).trim() : value;
 }
 
-/** Extracts the nkey seed from a text such as a creds file. */
-function seed(text: string, source: string): Uint8Array {
-  const found = /\bS[A-Z][A-Z2-7]{56}\b/.exec(text);
-  if (found === null) throw new CliError(`nats: no nkey seed found in ${source}`);
-  return Buffer.from(found[0]);
+/** Signs with the seed in a text such as a creds file. */
+function fromSeed(text: string, source: string, jwt?: string): Authenticator {
+  const seed = findSeed(text);
+  if (seed === undefined) throw new CliError(`nats: no nkey seed found in ${source}`);
+  try {
+    return seedAuthenticator(seed, jwt);
+  } catch (error) {
+    throw new CliError(`nats: cannot sign with ${source}: ${errorText(error)}`, 1, error);
+  }
 }
 
 function readSecret(path: string): string {

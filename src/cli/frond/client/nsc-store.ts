@@ -2,18 +2,34 @@
  * Reads and writes nsc's store: the JWTs of operators, accounts and users, and their keys. File
  * names, locations and modes are nsc's, so both tools can work on the same store.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, join } from "node:path";
-import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
-import { NodeCrypto } from "../../../platform/crypto/crypto.ts";
+import { dirname, join, basename } from "node:path";
+import { type KeyPair, findSeed, idOfKey, isKeyId, keyPairOf } from "../../../auth/index.ts";
 import { credsText } from "../../../auth/keys/creds-text.ts";
-import type { NewKey } from "../../../service/setup/init.ts";
 import { writeAtomicallySync, replaceFiles } from "../../../platform/files/atomic-write.ts";
 import { removeDurably, makeFoldersDurably } from "../../../platform/files/durable-folders.ts";
 import { CliError } from "../errors.ts";
+import { algorithmOfNkey } from "../../../core/bytes/ml-dsa-nkey.ts";
+import {
+  allOf,
+  crypto,
+  type Entry,
+  entryOfKey,
+  findEntry,
+  foldersIn,
+  listEntries,
+  type Listing,
+  namesIn,
+  type Shelf,
+  unlessMissing,
+  UnreadableEntry,
+} from "./nsc-entries.ts";
 
-export const crypto = new NodeCrypto();
+export { crypto, type Entry };
+
+/** The name of the system account that `frond auth operator add` creates. */
+export const SYSTEM_ACCOUNT = "SYSTEM";
 
 interface NscConfig {
   readonly store_root?: string;
@@ -21,15 +37,8 @@ interface NscConfig {
   readonly account?: string;
 }
 
-/** A JWT in the store, with the name of its file. */
-export interface Entry {
-  readonly name: string;
-  readonly jwt: string;
-  readonly token: WholeJwt;
-}
-
 /** A user that has been signed, but is not in the store yet. */
-export interface NewUser extends NewKey {
+export interface NewUser extends KeyPair {
   readonly name: string;
   readonly jwt: string;
 }
@@ -66,51 +75,71 @@ export class NscStore {
     return this.#config.operator;
   }
 
-  operators(): readonly Entry[] {
-    return namesIn(this.#stores).flatMap((name) => {
-      return this.#read(join(this.#stores, name, `${name}.jwt`), name) ?? [];
+  /** An interrupted `operator add` leaves a folder with only a system account, which is no entry. */
+  operatorNames(): readonly string[] {
+    return foldersIn(this.#stores).filter((name) => {
+      if (existsSync(this.#operatorFile(name))) return true;
+      return this.accountNames(name).some((account) => account !== SYSTEM_ACCOUNT);
     });
+  }
+
+  listOperators(): Listing {
+    return listEntries(this.#operators());
   }
 
   /** The named operator, or else the selected one, or else the only one. */
   operator(name?: string): Entry {
-    const all = this.operators();
-    const wanted = name ?? this.#config.operator;
-    const found = all.find((each) => each.name === wanted || each.token.subject === wanted);
-    if (found !== undefined) return found;
-    const [only, ...others] = all;
-    if (name === undefined && only !== undefined && others.length === 0) return only;
+    const shelf = this.#operators();
+    const wanted = name ?? this.#config.operator ?? "";
+    const found = findEntry(shelf, wanted) ?? byKey(shelf, wanted);
+    if (found !== null) return found;
+    const [only, ...others] = name === undefined ? allOf(listEntries(shelf)) : [];
+    if (only !== undefined && others.length === 0) return only;
     throw new CliError(name === undefined ? "no operator is selected" : `unknown operator ${name}`);
   }
 
-  accounts(operator: string): readonly Entry[] {
+  /** An interrupted `account add` leaves a folder without a JWT and users, which is no entry. */
+  accountNames(operator: string): readonly string[] {
     const dir = join(this.#stores, operator, "accounts");
-    return namesIn(dir).flatMap((name) => this.#read(join(dir, name, `${name}.jwt`), name) ?? []);
+    return foldersIn(dir).filter((name) =>
+      namesIn(join(dir, name)).some((file) => file === `${name}.jwt` || file === "users"),
+    );
   }
 
+  listAccounts(operator: string): Listing {
+    return listEntries(this.#accounts(operator));
+  }
+
+  /** Throws if any of them cannot be read. */
+  accounts(operator: string): readonly Entry[] {
+    return allOf(this.listAccounts(operator));
+  }
+
+  /** The account with this name or key, or else the selected one. */
   account(operator: string, name?: string): Entry {
-    const wanted = name ?? this.#config.account;
-    const found =
-      this.findAccount(operator, wanted ?? "") ??
-      this.accounts(operator).find((each) => each.token.subject === wanted);
-    if (found !== undefined) return found;
+    const found = this.findAccount(operator, name ?? this.#config.account ?? "");
+    if (found !== null) return found;
     throw new CliError(name === undefined ? "no account is selected" : `unknown account ${name}`);
   }
 
-  /** Verifies only this account's JWT, because an operator may have thousands. */
-  findAccount(operator: string, name: string): Entry | null {
-    const dir = join(this.#stores, operator, "accounts");
-    return namesIn(dir).includes(name) ? this.#read(join(dir, name, `${name}.jwt`), name) : null;
+  /** For a name, it verifies only that account's JWT, because an operator may have thousands. */
+  findAccount(operator: string, nameOrKey: string): Entry | null {
+    const shelf = this.#accounts(operator);
+    return findEntry(shelf, nameOrKey) ?? byKey(shelf, nameOrKey);
   }
 
   /** Counts the users' files without reading them. */
   userCount(operator: string, account: string): number {
-    return filesIn(join(this.#stores, operator, "accounts", account, "users"), ".jwt").length;
+    return this.#users(operator, account).names.length;
   }
 
+  listUsers(operator: string, account: string): Listing {
+    return listEntries(this.#users(operator, account));
+  }
+
+  /** Throws if any of them cannot be read. */
   users(operator: string, account: string): readonly Entry[] {
-    const dir = join(this.#stores, operator, "accounts", account, "users");
-    return filesIn(dir, ".jwt").flatMap((name) => this.#read(join(dir, `${name}.jwt`), name) ?? []);
+    return allOf(this.listUsers(operator, account));
   }
 
   user(operator: string, account: string, name: string): Entry {
@@ -121,8 +150,7 @@ export class NscStore {
 
   /** Verifies only this user's JWT, because an account may have thousands. */
   findUser(operator: string, account: string, name: string): Entry | null {
-    const dir = join(this.#stores, operator, "accounts", account, "users");
-    return filesIn(dir, ".jwt").includes(name) ? this.#read(join(dir, `${name}.jwt`), name) : null;
+    return findEntry(this.#users(operator, account), name);
   }
 
   /** Whether the operator is managed: a service holds its keys and signs its accounts. */
@@ -131,13 +159,17 @@ export class NscStore {
     return existsSync(file) && /"managed":\s*true/.test(readFileSync(file, "utf8"));
   }
 
-  /** The seed of a public key; null if it is not here. */
-  seed(key: string): string | null {
+  /** The key pair that claims name by `key`; null if its seed is not here. */
+  keyPair(key: string): KeyPair | null {
     const file = this.#keyFile(key);
-    return existsSync(file) ? readFileSync(file, "utf8").trim() : null;
+    const text = unlessMissing(file, () => readFileSync(file, "utf8"));
+    if (text === null) return null;
+    const pair = keyPairOf(crypto, findSeed(text) ?? "");
+    if (pair?.key !== key) throw new UnreadableEntry(file, "it does not hold the seed of that key");
+    return pair;
   }
 
-  saveKey({ key, seed }: NewKey): void {
+  saveKey({ key, seed }: KeyPair): void {
     writeSecret(this.#keyFile(key), seed);
   }
 
@@ -150,18 +182,18 @@ export class NscStore {
       const about = { managed: false, name, kind: "operator", version: "1" };
       writeSecret(info, JSON.stringify(about));
     }
-    writeSecret(join(dir, `${name}.jwt`), jwt);
+    writeSecret(this.#operatorFile(name), jwt);
     if (!isNew) return;
-    const others = keepsSelection ? this.operators().filter((one) => one.name !== name) : [];
+    const others = keepsSelection ? this.operatorNames().filter((one) => one !== name) : [];
     if (others.length > 1 || (others.length > 0 && this.#config.operator)) return;
     // The only operator was selected without being named.
-    const operator = others[0]?.name ?? name;
+    const operator = others[0] ?? name;
     this.#config = { store_root: this.#stores, ...this.#config, operator, account: "" };
     writeSecret(this.#configFile, JSON.stringify(this.#config));
   }
 
   saveAccount(operator: string, name: string, jwt: string): void {
-    writeSecret(join(this.#stores, operator, "accounts", name, `${name}.jwt`), jwt);
+    writeSecret(this.#accountFile(operator, name), jwt);
   }
 
   saveUser(operator: string, account: string, name: string, jwt: string): void {
@@ -200,6 +232,45 @@ export class NscStore {
     }
   }
 
+  #operators(): Shelf {
+    return {
+      kind: "operator",
+      names: this.operatorNames(),
+      fileOf: (name) => this.#operatorFile(name),
+      issuerKeys: () => undefined,
+    };
+  }
+
+  #accounts(operator: string): Shelf {
+    return {
+      kind: "account",
+      names: this.accountNames(operator),
+      fileOf: (name) => this.#accountFile(operator, name),
+      issuerKeys: () => this.operator(operator).token.keys,
+    };
+  }
+
+  #users(operator: string, account: string): Shelf {
+    const files = namesIn(join(this.#stores, operator, "accounts", account, "users"));
+    return {
+      kind: "user",
+      names: files
+        .filter((file) => file.endsWith(".jwt"))
+        .map((file) => basename(file, ".jwt"))
+        .sort(),
+      fileOf: (name) => this.#userFile(operator, account, name),
+      issuerKeys: () => this.account(operator, account).token.keys,
+    };
+  }
+
+  #operatorFile(name: string): string {
+    return join(this.#stores, name, `${name}.jwt`);
+  }
+
+  #accountFile(operator: string, name: string): string {
+    return join(this.#stores, operator, "accounts", name, `${name}.jwt`);
+  }
+
   #userFile(operator: string, account: string, name: string): string {
     return join(this.#stores, operator, "accounts", account, "users", `${name}.jwt`);
   }
@@ -209,15 +280,17 @@ export class NscStore {
   }
 
   #keyFile(key: string): string {
-    return join(this.#keys, "keys", key.slice(0, 1), key.slice(1, 3), `${key}.nk`);
+    // All ML-DSA IDs of one kind and algorithm start alike, so nsc adds a level for them.
+    const shard =
+      algorithmOfNkey(key) === "ed25519" ? [key.slice(1, 3)] : [key.slice(1, 4), key.slice(4, 6)];
+    return join(this.#keys, "keys", key.slice(0, 1), ...shard, `${key}.nk`);
   }
+}
 
-  #read(file: string, name: string): Entry | null {
-    if (!existsSync(file)) return null;
-    const jwt = readFileSync(file, "utf8").trim();
-    const decoded = decodeWhole(crypto, jwt);
-    return decoded.ok ? { name, jwt, token: decoded.claims } : null;
-  }
+/** Null unless the text is a public key or its ID, and the shelf has an entry about it. */
+function byKey(shelf: Shelf, text: string): Entry | null {
+  const key = idOfKey(crypto, text);
+  return isKeyId(key) ? (entryOfKey(listEntries(shelf), key) ?? null) : null;
 }
 
 /** As nsc does, uses the legacy location if it exists and the current one does not. */
@@ -232,22 +305,6 @@ function readConfig(file: string): NscConfig {
   } catch {
     throw new CliError(`${file} cannot be read: it is not valid JSON`);
   }
-}
-
-function namesIn(dir: string): readonly string[] {
-  if (!existsSync(dir)) return [];
-  return readdirSync(dir, { withFileTypes: true })
-    .filter((each) => each.isDirectory())
-    .map((each) => each.name)
-    .sort();
-}
-
-function filesIn(dir: string, ending: string): readonly string[] {
-  if (!existsSync(dir)) return [];
-  return readdirSync(dir)
-    .filter((name) => name.endsWith(ending))
-    .map((name) => name.slice(0, -ending.length))
-    .sort();
 }
 
 function writeSecret(file: string, text: string): void {

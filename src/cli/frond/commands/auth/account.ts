@@ -1,12 +1,13 @@
 /** `frond auth account`: adds, edits, lists and removes accounts in nsc's store. */
 import { type Command, Option } from "commander";
 import {
-  accountSigner,
   checkName,
   createKey,
   limitText,
   membersOf,
   nowSeconds,
+  operatorSigner,
+  ownKey,
   resign,
   sign,
   signingKeys,
@@ -17,7 +18,9 @@ import { newScope, withResults } from "./rights.ts";
 import { CliError } from "../../errors.ts";
 import { wholeNumber } from "../../flags.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
-import { log, outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
+import { log, outLine, renderColumns, renderTable } from "../../text/output.ts";
+import { principalOf, publicKeyClaim } from "../../../../auth/index.ts";
+import { printListing } from "./listing.ts";
 
 /** The limit flags, each with its claim name and help text. */
 const LIMITS = [
@@ -49,7 +52,7 @@ export function addAuthAccount(auth: Command): Command {
   add.action((name: string) => {
     const store = new NscStore();
     const operator = store.operator(add.opts<Flags>().operator);
-    if (store.findAccount(operator.name, checkName(name)) !== null) {
+    if (store.accountNames(operator.name).includes(checkName(name))) {
       throw new CliError(`account ${name} already exist`);
     }
     addAccount(store, operator, name, add.opts<Flags>());
@@ -66,7 +69,7 @@ export function addAuthAccount(auth: Command): Command {
     const limits = { ...before, ...given(edit.opts<Flags>(), before) };
     changeAccount(store, operator, entry, {
       limits,
-      ...deviceKey(store, edit.opts<Flags>(), signingKeys(entry.token)),
+      ...deviceKey(store, principalOf(entry.token), edit.opts<Flags>(), signingKeys(entry.token)),
     });
     outLine(accountText(store, operator, store.account(operator.name, entry.name)));
   });
@@ -77,9 +80,8 @@ export function addAuthAccount(auth: Command): Command {
     const store = new NscStore();
     const { operator: name, json } = list.opts<Flags & { json?: boolean }>();
     const operator = store.operator(name);
-    const all = store.accounts(operator.name);
-    outLine(
-      json === true ? toJson(all.map((each) => each.name)) : accountsTable(store, operator, all),
+    printListing(store.listAccounts(operator.name), json, (all) =>
+      accountsTable(store, operator, all),
     );
   });
   const info = ofOperator(account.command("info").aliases(["i", "show", "view"]))
@@ -111,11 +113,17 @@ export function addAccount(
   name: string,
   flags: LimitFlags,
 ): void {
-  const key = createKey(store, "account");
+  const signer = operatorSigner(store, operator);
+  const own = createKey(store, "account", signer?.key ?? operator.token.subject);
   const unlimited = Object.fromEntries(LIMITS.map(([, claim]) => [claim, -1]));
   const limits = { ...unlimited, data: -1, wildcards: true, ...given(flags) };
-  const nats = { limits, ...deviceKey(store, flags, []), type: "account" };
-  const jwt = sign(accountSigner(store, operator, key), { subject: key.key, name, nats });
+  const nats = {
+    limits,
+    ...publicKeyClaim(own),
+    ...deviceKey(store, own.key, flags, []),
+    type: "account",
+  };
+  const jwt = sign(signer ?? own, { subject: own.key, name, nats });
   store.saveAccount(operator.name, name, jwt);
 }
 
@@ -123,12 +131,11 @@ export function addAccount(
 export function changeAccount(
   store: NscStore,
   operator: Entry,
-  { name, token }: Entry,
+  account: Entry,
   changes: Claims,
 ): void {
-  const own = { key: token.subject, seed: store.seed(token.subject) ?? "" };
-  const by = accountSigner(store, operator, own);
-  if (by.seed === "") throw new CliError(`the key of ${name} is not in nsc's keys`);
+  const { name, token } = account;
+  const by = operatorSigner(store, operator) ?? ownKey(store, account);
   // Servers refuse an older JWT, and the stored one may come from a clock that is ahead.
   const now = nowSeconds();
   const issuedAt = token.issuedAt > now ? token.issuedAt + 1 : now;
@@ -156,7 +163,12 @@ function withLimits(command: Command): Command {
 }
 
 /** The claims that `--fleet` changes. An existing key gains at most the permission for results. */
-function deviceKey(store: NscStore, { fleet }: Flags, before: readonly unknown[]): Claims {
+function deviceKey(
+  store: NscStore,
+  accountKey: string,
+  { fleet }: Flags,
+  before: readonly unknown[],
+): Claims {
   if (fleet !== true) return {};
   const keys = before.map((key) => withResults(membersOf(key)) ?? key);
   for (const key of keys.filter((one) => !before.includes(one))) {
@@ -165,7 +177,8 @@ function deviceKey(store: NscStore, { fleet }: Flags, before: readonly unknown[]
     );
   }
   const device = keys.find((key) => membersOf(key)["role"] === DEVICE_ROLE);
-  if (device === undefined) keys.push(newScope(store, DEVICE_ROLE, { fleet }));
+  if (device === undefined)
+    keys.push(newScope(createKey(store, "account", accountKey), DEVICE_ROLE, { fleet }));
   else if (before.includes(device)) {
     log(
       `The key "${DEVICE_ROLE}" exists and keeps its permissions; "account keys add --fleet" creates another`,

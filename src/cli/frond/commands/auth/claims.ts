@@ -1,10 +1,21 @@
 /** Helpers that the `frond auth` commands share: creating keys and signing JWTs. */
 import { commas } from "../../../../core/index.ts";
 import { type Claims, membersOf } from "../../../../auth/claims/members.ts";
-import { encodeJwt, type WholeJwt } from "../../../../auth/index.ts";
-import { newKey, type NewKey } from "../../../../service/setup/init.ts";
+import {
+  encodeJwt,
+  type WholeJwt,
+  newKey,
+  type KeyPair,
+  decodeWhole,
+  idAmong,
+  idOfKey,
+  principalOf,
+  rememberSigned,
+  VERIFIED_LATER,
+} from "../../../../auth/index.ts";
 import { CliError } from "../../errors.ts";
 import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
+import { algorithmOfNkey } from "../../../../core/bytes/ml-dsa-nkey.ts";
 
 export { type Claims, membersOf };
 
@@ -12,7 +23,7 @@ export const nowSeconds = (): number => Math.floor(Date.now() / 1000);
 
 /** Signs a copy of a JWT with these fields of its `nats` object replaced. */
 export function resign(
-  by: NewKey,
+  by: KeyPair,
   token: WholeJwt,
   changes: Claims,
   issuedAt = nowSeconds(),
@@ -31,10 +42,10 @@ interface JwtFields {
 }
 
 export function sign(
-  by: NewKey,
+  by: KeyPair,
   { subject, name, issuedAt = nowSeconds(), expires = 0, notBefore = 0, nats }: JwtFields,
 ): string {
-  return encodeJwt(crypto, by.seed, by.key, {
+  const jwt = encodeJwt(crypto, by.seed, by.key, {
     iat: issuedAt,
     name,
     sub: subject,
@@ -42,40 +53,61 @@ export function sign(
     ...(notBefore > 0 && { nbf: notBefore }),
     nats: { ...nats, version: 2 },
   });
+  // Nothing may be saved that servers refuse, such as an ML-DSA key under an Ed25519 signature.
+  rememberSigned(crypto, jwt);
+  const decoded = decodeWhole(crypto, jwt, VERIFIED_LATER);
+  if (decoded.ok) return jwt;
+  throw new CliError(`the key ${by.key} cannot sign ${name}: ${decoded.error}`);
 }
 
-/** Creates a key and saves it in the store. */
-export function createKey(store: NscStore, kind: "operator" | "account" | "user"): NewKey {
-  const made = newKey(crypto, kind);
+/** Creates a key and saves it in the store. As in nsc, it has the algorithm of the key `like`. */
+export function createKey(store: NscStore, kind: "operator" | "account", like = ""): KeyPair {
+  const made = newKey(crypto, kind, algorithmOfNkey(like));
   store.saveKey(made);
   return made;
 }
 
+/** The key pair of an entry itself. */
+export function ownKey(store: NscStore, { name, token }: Entry): KeyPair {
+  const pair = store.keyPair(principalOf(token));
+  if (pair === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
+  return pair;
+}
+
 /**
- * A key that may sign for this entry: its own key or a signing key. A strict operator allows only
- * signing keys.
+ * A key that may sign for this entry: its own key or a signing key. A strict operator or account
+ * allows only signing keys. ML-DSA keys come first, because an Ed25519 key cannot sign for one.
  */
-export function signerOf(store: NscStore, { name, token }: Entry, operator: Entry): NewKey {
-  const isStrict = operator.token.nats["strict_signing_key_usage"] === true;
-  const signing = signingKeys(token).filter((key) => typeof key === "string");
-  for (const key of isStrict ? signing : [token.subject, ...signing]) {
-    const seed = store.seed(key);
-    if (seed !== null) return { key, seed };
+export function signerOf(store: NscStore, { name, token }: Entry, operator: Entry): KeyPair {
+  const isStrict = [operator.token, token].some(
+    ({ nats }) => nats["strict_signing_key_usage"] === true,
+  );
+  const plain = signingKeys(token).filter((key) => typeof key === "string");
+  const signing = plain.map((key) => signingKeyId(token, key));
+  const keys = isStrict ? signing : [principalOf(token), ...signing];
+  const rank = (key: string): number => Number(algorithmOfNkey(key) === "ed25519");
+  for (const key of keys.sort((one, other) => rank(one) - rank(other))) {
+    const pair = store.keyPair(key);
+    if (pair !== null) return pair;
   }
   throw new CliError(`no ${isStrict ? "signing " : ""}key of ${name} is in nsc's keys`);
 }
 
-/** The account's own key or one of its signing keys, by public key or by role. */
-export function keyOf(store: NscStore, { name, token }: Entry, wanted: string): NewKey {
-  const found = [token.subject, ...signingKeys(token)]
-    .map((one) => (typeof one === "string" ? { key: one } : membersOf(one)))
-    .find((one: Claims) => one["key"] === wanted || one["role"] === wanted);
-  if (found === undefined) throw new CliError(`account ${name} has no signing key ${wanted}`);
-  const key = String(found["key"]);
-  const seed = store.seed(key);
-  if (seed === null) throw new CliError(`the signing key ${wanted} is not in nsc's keys`);
-  return { key, seed };
+/** The account's own key or one of its signing keys, by public key, ID or role. */
+export function keyOf(store: NscStore, { name, token }: Entry, wanted: string): KeyPair {
+  const id = idOfKey(crypto, wanted);
+  const found = [principalOf(token), ...signingKeys(token)].find(
+    (one) => signingKeyId(token, one) === id || membersOf(one)["role"] === wanted,
+  );
+  if (found === undefined) throw new CliError(`account ${name} has no signing key ${id}`);
+  const pair = store.keyPair(signingKeyId(token, found));
+  if (pair === null) throw new CliError(`the signing key ${id} is not in nsc's keys`);
+  return pair;
 }
+
+/** The name by which JWTs refer to an item of `signing_keys`, which is a key or a scope. */
+export const signingKeyId = ({ keys }: WholeJwt, item: unknown): string =>
+  idAmong(keys, String(typeof item === "string" ? item : membersOf(item)["key"]));
 
 /** The role of a scoped signing key, which sets its users' permissions; null for any other key. */
 export const roleOf = (account: Entry, issuer: string): string | null =>
@@ -87,7 +119,7 @@ export function scopeOf(
 ): { role: string; template: Claims } | null {
   const scope = signingKeys(token)
     .map(membersOf)
-    .find(({ key }) => key === issuer);
+    .find((one) => "key" in one && signingKeyId(token, one) === issuer);
   if (scope === undefined) return null;
   return { role: String(scope["role"]), template: membersOf(scope["template"]) };
 }
@@ -97,10 +129,9 @@ export function signingKeys({ nats }: WholeJwt): readonly unknown[] {
   return Array.isArray(keys) ? keys : [];
 }
 
-/** Accounts of a managed operator sign themselves, and a service signs them after `nsc push`. */
-export function accountSigner(store: NscStore, operator: Entry, account: NewKey): NewKey {
-  return store.isManaged(operator.name) ? account : signerOf(store, operator, operator);
-}
+/** Null for a managed operator: its accounts sign themselves, and a service signs them after `nsc push`. */
+export const operatorSigner = (store: NscStore, operator: Entry): KeyPair | null =>
+  store.isManaged(operator.name) ? null : signerOf(store, operator, operator);
 
 /** Checks that a name is safe to use as a file name. */
 export function checkName(name: string): string {

@@ -1,11 +1,12 @@
 /** Finds the account that a `frond auth user` command names, and signs its new users. */
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
-import { newKey } from "../../../../service/setup/init.ts";
 import { crypto, type Entry, type NewUser, NscStore } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
 import { keyOf, roleOf, sign, signerOf } from "./claims.ts";
 import { givenRights, NO_LIMITS, type RightsFlags } from "./rights.ts";
+import { newKey, publicKeyClaim } from "../../../../auth/index.ts";
+import { algorithmOfNkey } from "../../../../core/bytes/ml-dsa-nkey.ts";
 
 export const KEY_FLAG = [
   "--key <role>",
@@ -25,7 +26,7 @@ export function placeOf(command: Command, account: string | undefined): Place {
 }
 
 export interface UserIssuer {
-  /** The public key that signs. */
+  /** The key that signs. */
   readonly key: string;
   create(name: string): NewUser;
 }
@@ -50,8 +51,9 @@ export function userIssuer(
   return {
     key: by.key,
     create(name) {
-      const { key, seed } = newKey(crypto, "user");
-      return { name, key, seed, jwt: sign(by, { subject: key, name, nats }) };
+      const pair = newKey(crypto, "user", algorithmOfNkey(by.key));
+      const claims = { ...nats, ...publicKeyClaim(pair) };
+      return { ...pair, name, jwt: sign(by, { subject: pair.key, name, nats: claims }) };
     },
   };
 }

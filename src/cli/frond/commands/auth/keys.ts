@@ -5,8 +5,9 @@ import { NscStore } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, renderTable } from "../../text/output.ts";
 import { changeAccount, ofOperator } from "./account.ts";
-import { checkName, membersOf, signingKeys, texts } from "./claims.ts";
+import { checkName, createKey, membersOf, signingKeyId, signingKeys, texts } from "./claims.ts";
 import { newScope, type RightsFlags, withRights } from "./rights.ts";
+import { principalOf } from "../../../../auth/index.ts";
 
 type Flags = RightsFlags & { readonly operator?: string; readonly fleet?: boolean };
 
@@ -26,9 +27,11 @@ export function addAccountKeys(account: Command): void {
     const before = signingKeys(entry.token);
     if (before.some((scope) => membersOf(scope)["role"] === checkName(role)))
       throw new CliError(`account ${entry.name} already has the role ${role}`);
-    const scope = newScope(store, checkName(role), flags);
+    checkName(role);
+    const pair = createKey(store, "account", principalOf(entry.token));
+    const scope = newScope(pair, role, flags);
     changeAccount(store, operator, entry, { signing_keys: [...before, scope] });
-    outLine(`Added the signing key ${scope.key} with the role ${role} to ${entry.name}`);
+    outLine(`Added the signing key ${pair.key} with the role ${role} to ${entry.name}`);
   });
   ofOperator(keys.command("ls").aliases(["list"]))
     .description("Print the signing keys of an account")
@@ -37,11 +40,11 @@ export function addAccountKeys(account: Command): void {
       const store = new NscStore();
       const entry = store.account(store.operator(flags.operator).name, name);
       const rows = signingKeys(entry.token).map((one) => {
-        const { role = "", key = one, template } = membersOf(one);
+        const { role = "", template } = membersOf(one);
         const allowed = ["pub", "sub"].map((way) =>
           texts(membersOf(membersOf(template)[way])["allow"]).join(", "),
         );
-        return [...texts([role, key]), ...allowed].map(printable);
+        return [...texts([role, signingKeyId(entry.token, one)]), ...allowed].map(printable);
       });
       const headings = ["Role", "Key", "May publish", "May subscribe"];
       outLine(renderTable({ title: `Signing keys of ${entry.name}`, headings, rows }));

@@ -13,7 +13,7 @@ import { CliError } from "../../errors.ts";
 import { NAMES_FLAG, readNames } from "../../text/names.ts";
 import { outLine, warn } from "../../text/output.ts";
 import { ofOperator } from "./account.ts";
-import { checkName } from "./claims.ts";
+import { checkName, ownKey } from "./claims.ts";
 import { KEY_FLAG, type Place, placeOf, type UserIssuer, userIssuer } from "./issuer.ts";
 import { revokedAt } from "./revocation.ts";
 import { nameWarning } from "./user-warnings.ts";
@@ -102,8 +102,5 @@ export function checkLetterCase(stored: readonly string[], added: readonly strin
   }
 }
 
-export function credsOf({ store }: Place, { name, jwt, token }: Entry): string {
-  const seed = store.seed(token.subject);
-  if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
-  return credsText(jwt, seed);
-}
+export const credsOf = ({ store }: Place, user: Entry): string =>
+  credsText(user.jwt, ownKey(store, user).seed);

@@ -1,10 +1,20 @@
 /** `frond auth operator`: adds, edits, lists and removes operators in nsc's store. */
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
-import { checkName, createKey, resign, sign, texts } from "./claims.ts";
+import {
+  checkName,
+  createKey,
+  ownKey,
+  resign,
+  sign,
+  signingKeyId,
+  signingKeys,
+  texts,
+} from "./claims.ts";
 import { CliError } from "../../errors.ts";
-import { type Entry, NscStore } from "../../client/nsc-store.ts";
-import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
+import { type Entry, NscStore, SYSTEM_ACCOUNT } from "../../client/nsc-store.ts";
+import { outLine, renderColumns, renderTable, warn } from "../../text/output.ts";
+import { printListing } from "./listing.ts";
 
 interface EditFlags {
   readonly accountServer?: string;
@@ -23,7 +33,7 @@ export function addAuthOperator(auth: Command): void {
     .argument("<name>", "A name that no other operator in the store has")
     .action((name: string) => {
       const store = new NscStore();
-      if (store.operators().some((each) => each.name === checkName(name))) {
+      if (store.operatorNames().includes(checkName(name))) {
         throw new CliError(`operator ${name} already exist`);
       }
       addOperator(store, name);
@@ -40,9 +50,7 @@ export function addAuthOperator(auth: Command): void {
     const store = new NscStore();
     const entry = store.operator(name);
     const { accountServer, service } = edit.opts<EditFlags>();
-    const seed = store.seed(entry.token.subject);
-    if (seed === null) throw new CliError(`the key of ${entry.name} is not in nsc's keys`);
-    const jwt = resign({ key: entry.token.subject, seed }, entry.token, {
+    const jwt = resign(ownKey(store, entry), entry.token, {
       ...(accountServer !== undefined && { account_server_url: accountServer }),
       ...(service !== undefined && { operator_service_urls: service }),
     });
@@ -56,9 +64,8 @@ export function addAuthOperator(auth: Command): void {
     .option("-j, --json", "Print the result as JSON");
   list.action(() => {
     const store = new NscStore();
-    const all = store.operators();
-    if (list.opts<{ json?: boolean }>().json === true) outLine(toJson(all.map(({ name }) => name)));
-    else outLine(operatorsTable(store, all));
+    const { json } = list.opts<{ json?: boolean }>();
+    printListing(store.listOperators(), json, (all) => operatorsTable(store, all));
   });
   operator
     .command("info")
@@ -122,25 +129,27 @@ export function addOperator(
   const nats = { signing_keys: [signing.key], system_account: system.key, type: "operator" };
   const limits = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, conn: -1, leaf: -1 };
   const claims = { limits: { ...limits, wildcards: true }, type: "account" };
-  const jwt = sign(own, { subject: system.key, name: "SYSTEM", nats: claims });
-  store.saveAccount(name, "SYSTEM", jwt);
+  const jwt = sign(own, { subject: system.key, name: SYSTEM_ACCOUNT, nats: claims });
+  store.saveAccount(name, SYSTEM_ACCOUNT, jwt);
   store.saveOperator(name, sign(own, { subject: own.key, name, nats }), keepsSelection);
 }
 
 function operatorText(store: NscStore, { name, token }: Entry): string {
-  const accounts = store.accounts(name);
-  const { system_account: system, signing_keys: signing, account_server_url: server } = token.nats;
+  const { entries: accounts, faults } = store.listAccounts(name);
+  for (const { message } of faults) warn(message);
+  const signing = signingKeys(token).map((key) => signingKeyId(token, key));
+  const { system_account: system, account_server_url: server } = token.nats;
   const found = accounts.find((each) => each.token.subject === system);
   const rows: [string, string][] = [
     ["Name", name],
     ["Subject", token.subject],
-    ["Accounts", String(accounts.length)],
+    ["Accounts", String(accounts.length + faults.length)],
   ];
   if (typeof server === "string" && server !== "") rows.push(["Account Server", server]);
   if (typeof system === "string") {
     rows.push(["System Account", found === undefined ? system : `${found.name} (${system})`]);
   }
-  if (texts(signing).length > 0) rows.push(["Signing Keys", texts(signing).join(", ")]);
+  if (signing.length > 0) rows.push(["Signing Keys", signing.join(", ")]);
   return `Operator ${name} (${token.subject})\n\nConfiguration:\n\n${renderColumns(rows)}`;
 }
 
@@ -148,7 +157,7 @@ function operatorsTable(store: NscStore, operators: readonly Entry[]): string {
   const rows = operators.map(({ name, token }) => [
     name,
     token.subject,
-    String(store.accounts(name).length),
+    String(store.accountNames(name).length),
     typeof token.nats["account_server_url"] === "string" ? token.nats["account_server_url"] : "",
     String(texts(token.nats["signing_keys"]).length),
   ]);

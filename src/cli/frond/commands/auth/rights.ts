@@ -5,9 +5,9 @@ import {
   resultSubject,
   statusSubject,
 } from "../../../../fleet/contract/names.ts";
-import type { NscStore } from "../../client/nsc-store.ts";
 import { wholeNumber } from "../../flags.ts";
-import { type Claims, createKey, membersOf, texts } from "./claims.ts";
+import { type Claims, membersOf, texts } from "./claims.ts";
+import type { KeyPair } from "../../../../auth/index.ts";
 
 export interface RightsFlags {
   readonly payload?: number;
@@ -54,12 +54,12 @@ export function givenRights(flags: RightsFlags, before: Claims): Claims {
   };
 }
 
-/** Creates a scoped signing key. With `fleet`, its users also get the permissions of a device. */
+/** The scope of a new signing key. With `fleet`, its users also get the permissions of a device. */
 export function newScope(
-  store: NscStore,
+  { publicKey }: KeyPair,
   role: string,
   flags: RightsFlags & { readonly fleet?: boolean },
-): Claims & { key: string } {
+): Claims {
   const { publish, subscribe } = devicePermissions("{{name()}}");
   const { pubAllow = [], subAllow = [] } = flags;
   const ofFleet = {
@@ -70,7 +70,7 @@ export function newScope(
     ...NO_LIMITS,
     ...givenRights({ ...flags, ...(flags.fleet === true && ofFleet) }, {}),
   };
-  return { kind: "user_scope", key: createKey(store, "account").key, role, template };
+  return { kind: "user_scope", key: publicKey, role, template };
 }
 
 /**

@@ -3,11 +3,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { counted } from "../../../../core/index.ts";
-import type { NewKey } from "../../../../service/setup/init.ts";
 import { isUnused } from "../../../../service/setup/unused-folder.ts";
 import { CliError, errorText } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson, warn } from "../../text/output.ts";
-import type { ServiceClient } from "../../client/account-service-client.ts";
+import type { AccountKey, ServiceClient } from "../../client/account-service-client.ts";
 
 interface AdminAccount {
   readonly account: string;
@@ -30,9 +29,9 @@ const UNANSWERED =
 /** A client for a running service's admin API. */
 class Admin {
   readonly #client: ServiceClient;
-  readonly #key: NewKey;
+  readonly #key: AccountKey;
 
-  constructor(client: ServiceClient, key: NewKey) {
+  constructor(client: ServiceClient, key: AccountKey) {
     this.#client = client;
     this.#key = key;
   }

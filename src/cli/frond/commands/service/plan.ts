@@ -1,15 +1,18 @@
 /** `frond plan`: lists a service's plans, and shows or changes an account's plan and usage. */
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
-import { isPublicKey, publicKeyOfSeed } from "../../../../auth/index.ts";
+import { type KeyPair, findSeed, isKeyId, keyPairOf, principalOf } from "../../../../auth/index.ts";
 import { decimalBytes, printable } from "../../../../core/index.ts";
 import { describePlan, type Plan } from "../../../../service/plans/plan.ts";
-import type { NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { readGlobals } from "../../globals.ts";
 import { crypto, type Entry, NscStore } from "../../client/nsc-store.ts";
 import { commas, outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
-import { ServiceClient, signChallenge } from "../../client/account-service-client.ts";
+import {
+  ServiceClient,
+  signChallenge,
+  type AccountKey,
+} from "../../client/account-service-client.ts";
 
 interface PlanFlags {
   readonly service?: string;
@@ -118,7 +121,7 @@ export interface Choice {
 /** Takes the choice from the flags, or prompts on a terminal. Returns null if the user cancels. */
 async function choose(
   client: ServiceClient,
-  key: NewKey,
+  key: AccountKey,
   flags: EditFlags,
 ): Promise<Choice | null> {
   const { plan, email = "", yes = false } = flags;
@@ -149,7 +152,7 @@ function ofAccount(command: Command): Command {
 
 interface Parties {
   readonly client: ServiceClient;
-  readonly key: NewKey;
+  readonly key: AccountKey;
 }
 
 /** The account's key and the service's client, from the flags or else from nsc's store. */
@@ -158,21 +161,24 @@ function parties(command: Command, flags: PlanFlags): Parties {
   return { client: clientOf(command, flags, operator), key };
 }
 
-function accountOf(flags: PlanFlags): { readonly operator: Entry | null; readonly key: NewKey } {
+function accountOf(flags: PlanFlags): {
+  readonly operator: Entry | null;
+  readonly key: AccountKey;
+} {
   const given = flags.key === undefined ? null : seedFrom(flags.key);
-  if (given !== null && (flags.service !== undefined || flags.account === given.key)) {
-    checkAccount(flags.account, given);
+  const named = flags.account !== undefined && isKeyId(flags.account) ? flags.account : null;
+  if (given !== null && (named === given.key || (flags.service !== undefined && named === null)))
     return { operator: null, key: given };
-  }
   const store = new NscStore();
   const { operator, account } = findAccount(store, flags, given?.key);
   const key = account?.token.subject ?? flags.account ?? given?.key ?? "";
-  const seed = given?.seed ?? store.seed(key);
-  if (seed === null) {
+  const principal = account === null ? key : principalOf(account.token);
+  const pair = given ?? store.keyPair(principal);
+  if (pair === null) {
     throw new CliError(`the key of ${flags.account ?? key} is not in nsc's keys: use --key`);
   }
-  if (given !== null && given.key !== key) throw new CliError("--key belongs to another account");
-  return { operator, key: { key, seed } };
+  if (pair.key !== principal) throw new CliError("--key belongs to another account");
+  return { operator, key: { key, seed: pair.seed } };
 }
 
 function findAccount(
@@ -185,13 +191,12 @@ function findAccount(
     const selected = store.operator(operator);
     return { operator: selected, account: store.account(selected.name) };
   }
-  const operators = operator === undefined ? store.operators() : [store.operator(operator)];
-  const found = operators.flatMap((each) =>
-    store
-      .accounts(each.name)
-      .filter(({ name, token }) => name === wanted || token.subject === wanted)
-      .map((entry) => ({ operator: each, account: entry })),
-  );
+  const operators =
+    operator === undefined ? store.operatorNames() : [store.operator(operator).name];
+  const found = operators.flatMap((name) => {
+    const entry = store.findAccount(name, wanted);
+    return entry === null ? [] : [{ operator: store.operator(name), account: entry }];
+  });
   const [first, ...others] = found;
   if (others.length > 0 && operator === undefined) {
     const selected = found.find((each) => each.operator.name === store.selectedOperator);
@@ -199,22 +204,16 @@ function findAccount(
     throw new CliError(`several operators have an account ${wanted}: use --operator`);
   }
   if (first !== undefined) return first;
-  if (isPublicKey(wanted, "account")) return { operator: null, account: null };
+  if (isKeyId(wanted, "account")) return { operator: null, account: null };
   throw new CliError(`unknown account ${wanted}`);
 }
 
-function checkAccount(account: string | undefined, { key }: NewKey): void {
-  if (account === undefined || !isPublicKey(account) || account === key) return;
-  throw new CliError("--key belongs to another account");
-}
-
 /** Reads an account seed from a file. It is never an argument, which other users could see. */
-function seedFrom(file: string): NewKey {
+function seedFrom(file: string): KeyPair {
   const text = readFileSync(file, "utf8");
-  const seed = /\bSA[A-Z2-7]{56}\b/.exec(text)?.[0] ?? "";
-  const key = publicKeyOfSeed(crypto, seed);
-  if (key === null) throw new CliError(`${file} does not contain an account seed`);
-  return { key, seed };
+  const pair = keyPairOf(crypto, findSeed(text) ?? "");
+  if (pair !== null && isKeyId(pair.key, "account")) return pair;
+  throw new CliError(`${file} does not contain an account seed`);
 }
 
 function clientOf(command: Command, flags: PlanFlags, operator: Entry | null): ServiceClient {

@@ -1,13 +1,21 @@
 /**
  * `frond service`: creates and runs a service that offers accounts, plans and leaf nodes to others.
  */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { InitOptions } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { wholeNumber } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { shellWord } from "../../text/shell-words.ts";
 import { addServiceAdmin } from "./admin.ts";
+
+/** By the names that nsc uses. */
+const ALGORITHMS = {
+  ed25519: "ed25519",
+  mldsa44: "ML-DSA-44",
+  mldsa65: "ML-DSA-65",
+  mldsa87: "ML-DSA-87",
+} as const;
 
 interface InitFlags {
   readonly name: string;
@@ -19,6 +27,7 @@ interface InitFlags {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly plans?: string;
+  readonly alg: keyof typeof ALGORITHMS;
 }
 
 export function addService(program: Command): void {
@@ -46,7 +55,15 @@ function addInit(service: Command): void {
     )
     .option("--tls-cert <file>", "Certificate of the hub and the account service")
     .option("--tls-key <file>", "Private key of that certificate")
-    .option("--plans <file>", "File with the plans to offer");
+    .option("--plans <file>", "File with the plans to offer")
+    .addOption(
+      new Option(
+        "--alg <algorithm>",
+        "Algorithm of the keys; only an ML-DSA service takes ML-DSA accounts",
+      )
+        .choices(Object.keys(ALGORITHMS))
+        .default("ed25519"),
+    );
   init.action(async (dir: string) => {
     // These are this command's own flags, unlike the global `--tlscert` and `--tlskey`.
     const flags = init.opts<InitFlags>();
@@ -73,7 +90,17 @@ function initOptions(flags: InitFlags): InitOptions {
   }
   const { name, host, nats, leafnodes, http } = flags;
   const tls = cert === undefined || key === undefined ? null : { cert, key };
-  return { name, host, nats, leafnodes, http, publicUrl, plans, tls };
+  return {
+    name,
+    host,
+    nats,
+    leafnodes,
+    http,
+    publicUrl,
+    plans,
+    tls,
+    algorithm: ALGORITHMS[flags.alg],
+  };
 }
 
 function addStart(service: Command): void {

@@ -1,6 +1,6 @@
 /** Gives a fleet's set-up its account and users in nsc's store. */
 import { isDeepStrictEqual } from "node:util";
-import { decodeWhole, decoratedJwt } from "../../../../../auth/index.ts";
+import { decodeWhole, decoratedJwt, keysIfKnown } from "../../../../../auth/index.ts";
 import { membersOf } from "../../../../../auth/claims/members.ts";
 import { credsText } from "../../../../../auth/keys/creds-text.ts";
 import type { FleetFolder } from "../../../../../office/setup/folder.ts";
@@ -20,17 +20,16 @@ const LINK_TYPES: readonly unknown[] = ["LEAFNODE", "LEAFNODE_WS"];
 
 export function ensureAccount(name: string): string {
   const store = new NscStore();
-  if (!store.operators().some((one) => one.name === name))
-    addOperator(store, name, { keepsSelection: true });
-  if (!store.accounts(name).some((one) => one.name === name))
+  if (!store.operatorNames().includes(name)) addOperator(store, name, { keepsSelection: true });
+  if (!store.accountNames(name).includes(name))
     addAccount(store, store.operator(name), name, { fleet: true, jetstream: true });
   return store.account(name, name).token.subject;
 }
 
 export function placeOfFleet({ dir, record }: FleetFolder): Place {
   const store = new NscStore();
-  const account = store.accounts(record.name).find(({ token }) => token.subject === record.account);
-  if (account === undefined)
+  const account = store.findAccount(record.name, record.account ?? "");
+  if (account === null)
     throw new CliError(
       `this user's key store lacks the account of ${dir}. Run the command as the user who created the fleet, or restore ${store.folders.join(" and ")} from your backup`,
     );
@@ -86,7 +85,8 @@ export function accountOf(folder: FleetFolder): FleetAccount {
     },
     ensureLimitedUser: (...args) => ensureLimitedUser(place, ...args),
     admits(login) {
-      const jwt = decodeWhole(crypto, decoratedJwt(login));
+      const text = decoratedJwt(login);
+      const jwt = decodeWhole(crypto, text, keysIfKnown(account.token.keys, text));
       return jwt.ok && revokedAt(account, jwt.claims) === null;
     },
     devices: (names) => usersOf(place, names, DEVICE_ROLE),

@@ -40,7 +40,7 @@ export const officeOf = (dir: string): Office => ({
 /** A new fleet must not take over the logins or the context of another. Some file systems ignore letter case. */
 function checkNameIsFree(name: string): void {
   const isSame = (other: string): boolean => other.toLowerCase() === name.toLowerCase();
-  const operator = new NscStore().operators().find((one) => isSame(one.name))?.name;
+  const operator = new NscStore().operatorNames().find(isSame);
   const context = new ContextStore().names().find(isSame);
   const taken = [
     operator && `an operator ("frond auth operator rm -f ${operator}")`,
