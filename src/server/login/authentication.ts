@@ -20,6 +20,7 @@ import type {
   Engine,
   Link,
 } from "../../core/index.ts";
+import { loadPublicSuffixes } from "../../transports/node/websocket/cookie-domain.ts";
 import { admissionTable, authOptions } from "./auth-options.ts";
 import { reviewLink, reviewLinksOf } from "./callout-review.ts";
 import { Callout, hasAccount } from "./callout.ts";
@@ -79,11 +80,11 @@ export class Authentication {
     });
   }
 
-  /**
-   * Loads what the first login needs. This runs once, because a reload cannot add an auth callout.
-   */
+  /** Loads what the first login needs. This runs once, because a reload cannot add an auth callout or a cookie. */
   async prepare(): Promise<void> {
     if (this.#callout !== null) await loadSealing();
+    const { jwtCookie, userCookie, passCookie, tokenCookie } = this.#host.options.websocket ?? {};
+    if (jwtCookie || userCookie || passCookie || tokenCookie) await loadPublicSuffixes();
     await this.operator?.prepare();
   }
 
