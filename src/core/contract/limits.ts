@@ -458,6 +458,7 @@ const OTHER_NOTICES = {
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_roster_size: "the roster evicts offline devices of the login that has the most",
   "frond.confine": "reply subjects that their login may not subscribe to are removed",
+  api_reply: "reply subjects that would call an API that their leaf link may not call are removed",
   foreign_reply:
     "no stream stores this server's answer on a reply subject that the requester may not publish to",
   server_line:

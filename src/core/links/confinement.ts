@@ -1,14 +1,20 @@
-/** The rules of `confinesLogins` for the links that a server accepts. A browser does not load them. */
-import { goQuote, quoteText } from "../bytes/ascii.ts";
+/** Keeps a login from using the reply subjects or the server name of another. A browser does not load this. */
+import { goQuote, type Latin1, quoteText } from "../bytes/ascii.ts";
 import type { Link } from "../model/link/link.ts";
 import { type Message, replyOf } from "../model/message.ts";
 import { hasForeignReply } from "../routing/replies/own-replies.ts";
 import { logViolation } from "../runtime/log/violations.ts";
+import { GATEWAY_PREFIX_LENGTH, hasReplyPrefix } from "../subject/gateway-reply.ts";
+import { isAckSubject } from "../subject/jetstream-subjects.ts";
 import type { LinksHost } from "./host.ts";
 
 const DOLLAR = 36;
-/** A stream may be named API, so `ACK` and `FC` are no domains. */
-const API = /^\$(?:JS\.(?:(?!ACK\.|FC\.)[^.]+\.)?API|SYS\.REQ)\./;
+/**
+ * A subject of JetStream's or the system's API, after a prefix that gateways would strip. A stream may
+ * be named API, so `ACK` and `FC` are no domains.
+ */
+const API_CALL =
+  /^(?:_GR_\..{14}|\$GR\..{5})?(\$(?:JS\.(?:(?!ACK\.|FC\.)[^.]+\.)?API|SYS\.REQ)\..*)/s;
 
 /** Unlike the identity, a JWT's name stays the same when a device gets a new key. */
 const loginName = ({ user }: Link): string => user?.nameTag || (user?.identity ?? "");
@@ -31,18 +37,27 @@ export function replacedBy(engine: LinksHost, link: Link, named: readonly Link[]
 /** HOT PATH. Removes a foreign reply subject. Returns null, or a function that puts it back. */
 export function removeForeignReply(engine: LinksHost, link: Link, m: Message): (() => void) | null {
   if (m.replyEnd === 0) return null;
-  if (m.bytes[m.replyStart] === DOLLAR && callsApi(engine, link, m)) return removeReply(m);
+  if (callsApi(engine, link, m)) return removeReply(m);
   if (engine.options.confinesLogins !== true) return null;
   return hasForeignReply(engine, link, m) ? removeReply(m) : null;
 }
 
-/** Whether the answer would be a request that this leaf node may not make. This needs no setting. */
+/**
+ * HOT PATH. Whether the answer would be an API request that may not come over this leaf link. A service
+ * answers with its own permissions, and nobody waits for an answer there, so this needs no setting.
+ */
 function callsApi(engine: LinksHost, link: Link, m: Message): boolean {
-  const filter = link.leaf?.solicited === false ? link.permissions?.publish : undefined;
-  if (filter === undefined) return false;
+  const filter = link.leaf?.receiveFilter ?? null;
+  if (filter === null) return false;
+  const { bytes, replyStart, replyEnd } = m;
+  const start =
+    replyStart + (hasReplyPrefix(bytes, replyStart, replyEnd) ? GATEWAY_PREFIX_LENGTH : 0);
+  if (bytes[start] !== DOLLAR || isAckSubject(bytes, start, replyEnd)) return false;
   const reply = replyOf(m);
-  if (!API.test(reply) || filter.allows(reply)) return false;
-  const text = `Removed the reply subject ${goQuote(reply)}, because the login may not publish to it`;
+  const call = API_CALL.exec(reply)?.[1] as Latin1 | undefined;
+  if (call === undefined || filter.allows(call)) return false;
+  engine.limits.report("api_reply", link.account.name);
+  const text = `Removed the reply subject ${goQuote(reply)}, because the link may not publish to it`;
   logViolation(engine, link, text);
   return true;
 }
