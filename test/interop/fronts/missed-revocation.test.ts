@@ -15,7 +15,7 @@ test("the list names a front that lacks a revocation", { skip }, async (t) => {
   await fleet.run("frond fleet issue acme pump-1; frond --context acme fleet forget pump-1");
   const watch = await Watch.start(fleet);
   await spare.stop();
-  match((await fleet.shell("frond fleet revoke acme pump-1")).text, /acme-front-2/);
+  match((await fleet.shell("frond --timeout 15s fleet revoke acme pump-1")).text, /acme-front-2/);
   // Every machine forgets the pushed JWT, and only the first front has saved its revocation.
   const others = [first, ...fleet.members];
   await Promise.all(others.map((machine) => machine.stop()));
@@ -33,7 +33,7 @@ test(
     const [first, spare] = fleet.fronts;
     ok(first && spare);
     await spare.stop();
-    match((await fleet.shell("frond fleet revoke acme pump-1")).text, /acme-front-2/);
+    match((await fleet.shell("frond --timeout 15s fleet revoke acme pump-1")).text, /acme-front-2/);
     await first.stop();
     await spare.start();
     await spare.running.said(/Took a newer JWT/);

@@ -30,8 +30,10 @@ for (const [kind, fronts] of CLUSTERS)
     const [first, second, third] = members;
     ok(first && second && third);
     const admitted = (reader: string) => Promise.all(members.map((one) => admits(one, reader)));
-    const revoke = (name: string) =>
-      fleet.shell(`frond -s tls://${first.host}:${site.ports.port} fleet revoke acme ${name}`);
+    const revoke = (name: string, flags = "") =>
+      fleet.shell(
+        `frond -s tls://${first.host}:${site.ports.port} ${flags} fleet revoke acme ${name}`,
+      );
 
     // No member has loaded the account yet.
     const unused = "UAO5JDOMANGX42GSFXVGOLNHHKONPXMDZT5P7W4WPXPHH4VEX6ECM7TJ";
@@ -53,7 +55,7 @@ for (const [kind, fronts] of CLUSTERS)
     await fleet.run("rm -r acme .data; tar -xf backup.tar");
     // A silent member may have any revocation.
     for (const member of [second, third]) member.running.child.kill("SIGSTOP");
-    const unheard = await revoke("wall");
+    const unheard = await revoke("wall", "--timeout 10s");
     for (const member of [second, third]) member.running.child.kill("SIGCONT");
     match(unheard.text, /nothing was sent, because .*acme-hub-\d.* did not answer/);
     equal(unheard.code, 1);
