@@ -75,6 +75,20 @@ const LIST: Rule = {
   },
 };
 
+/** A separator that is no part of a name, because a wildcard, a quote or a space is beside it. */
+const SURE_SEPARATOR = /(?<=[*>"'\s]|[./][#+])[,;|]|[,;|](?=\s)|[,;](?=[*>])/;
+
+/** For a deny entry. Splitting a name such as `auth0|123` would open the subject that the entry denies. */
+const SURE_LIST: Rule = {
+  reason: LIST.reason,
+  repair(subject) {
+    if (LIST.repair(subject) === null) return null;
+    const separator = SURE_SEPARATOR.exec(subject)?.[0] ?? "";
+    const parts = subject.split(new RegExp(`\\s*[${separator}]\\s*|(?<=[*>])\\s+`));
+    return parts.length > 1 ? parts.filter((part) => part !== "") : null;
+  },
+};
+
 const MQTT_WILDCARDS: Rule = {
   reason: "# and + are wildcards only in MQTT",
   repair(subject) {
@@ -103,13 +117,13 @@ const PARTIAL_WILDCARDS: Rule = {
 };
 
 /** In the order in which they are undone. */
-const RULES = [
+const rulesWith = (list: Rule): readonly Rule[] => [
   QUOTES,
   ESCAPED_WILDCARDS,
   NAME_WITHOUT_CALL,
   PLACEHOLDERS,
   ALTERNATIVES,
-  LIST,
+  list,
   QUOTES,
   MQTT_WILDCARDS,
   MQTT_LEVELS,
@@ -130,14 +144,24 @@ function withDots(topic: string): string {
 function wholeWildcard(token: string, isLast: boolean): string {
   if (token.length < 2 || !/[*>]/.test(token)) return token;
   if (/^[*>]+$/.test(token)) return isLast ? ">" : "*";
-  const prefix = /^([^*><]*[^*><_-])[*>]+$/.exec(token)?.[1];
+  const prefix = /^([^*><]*[^*><_|-])[*>]+$/.exec(token)?.[1];
   return isLast && prefix !== undefined ? `${prefix}.>` : "*";
 }
 
 /** A subscribe permission may name a queue group after its subject. */
 const WITH_QUEUE = /^(\S*[^\s,;|])[ \t]+[^\s,;|]+$/;
 
-export function subjectAdvice(written: string, { key, name, label }: Setting): Advice | null {
+export function subjectAdvice(written: string, setting: Setting): Advice | null {
+  // Brackets leave no doubt that a list was meant.
+  if (!setting.name.startsWith("deny") || written.startsWith("["))
+    return adviceWith(LIST, written, setting);
+  const sure = adviceWith(SURE_LIST, written, setting);
+  if (sure !== null) return sure;
+  const guess = adviceWith(LIST, written, setting);
+  return guess && { problem: guess.problem, fix: `if you mean a list, ${guess.fix}` };
+}
+
+function adviceWith(list: Rule, written: string, { key, name, label }: Setting): Advice | null {
   const hasQueues = label.startsWith("permissions");
   const expandsNames = hasQueues || ["subjects", "latest", "urgent"].includes(name);
   const text = (hasQueues ? WITH_QUEUE.exec(written)?.[1] : undefined) ?? written;
@@ -148,7 +172,7 @@ export function subjectAdvice(written: string, { key, name, label }: Setting): A
   let reason = invisible === null ? null : `it includes ${invisible}`;
   if (hasCurlyQuote(masked)) reason ??= "the curly quotes are part of it";
   let subjects: readonly string[] = [cleaned(masked)];
-  for (const rule of RULES) {
+  for (const rule of rulesWith(list)) {
     // A mapping is the way to rename the subjects of a client that uses slashes.
     if (rule === MQTT_LEVELS && label === "mapping") continue;
     if (rule === NAME_WITHOUT_CALL && !expandsNames) continue;

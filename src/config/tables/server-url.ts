@@ -44,7 +44,7 @@ function splitUserinfo(userinfo: string | undefined): [(string | null)?, string?
   }
 }
 
-/** Whether a URL's scheme names TLS: `tls` and `wss`, but also `https`, `ssl`, `mqtts` or `nats+tls`. A plural does not. */
-export const asksForTls = (scheme: string): boolean =>
-  /s$|ssl|tls|secure/.test(scheme) &&
-  !/(?:^|\W)(?:nats|ws)$|^(?:nats\W)?(?:route|gateway|leafnode)s$/.test(scheme);
+const CLEAR_TEXT = new Set(["", "nats", "nats-leaf", "leaf", "leafnode", "tcp", "ws"]);
+
+/** Only a listed scheme means clear text, so that a typo such as `tsl` sends no password without TLS. */
+export const asksForTls = (scheme: string): boolean => !CLEAR_TEXT.has(scheme);

@@ -75,6 +75,9 @@ slowTest("a secure URL or a TLS flag holds for every connection of a command", a
     [`${plain} latency --server-b tls://${hub}`, 1, 0],
     [`${hub},ws://${ws} fleet`, 0, 0],
     [`ssl://${plain} pub a b`, 1, 0],
+    [`tsl://${plain} pub a b`, 1, 0],
+    [`ws://${ws},wws://${down} pub a b`, 1, 0],
+    [`tsl://${hub} pub a b`, 0, 0],
     [`${plain} --tlscert CA pub a b`, 1, 0],
     [`${plain} --tlskey CA pub a b`, 1, 0],
     [`wss://${down},${ws} pub a b`, 1, 0],
@@ -83,6 +86,7 @@ slowTest("a secure URL or a TLS flag holds for every connection of a command", a
     [`wss://${down},${wss} pub a b`, 0, 0],
     [`ws://${wss} --tlsca CA pub a b`, 0, 0],
     [`ws://${ws} pub a b`, 0, 1],
+    [`tcp://${plain} pub a b`, 0, 2],
   ] as const) {
     const args = `--user a --password b -s ${words}`
       .split(" ")

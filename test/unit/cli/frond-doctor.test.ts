@@ -57,7 +57,11 @@ slowTest("the doctor reports invalid remote addresses", () => {
     ['url: "ws://hub.example/leafnode"', /without a port means port 7422/, "error"],
     ['url: "nats://hub.example:4222"', /4222 is a client port/, "warning"],
     ['url: "nats://127.0.0.1:4222"', /4222 is a client port/, "error"],
-    ['url: "nats-laef://hub.example"', /scheme nats-laef:\/\/ is treated as plain TCP/, "warning"],
+    [
+      'url: "nats-laef://hub.example"',
+      /scheme nats-laef:\/\/ is unknown, so this remote requires TLS/,
+      "warning",
+    ],
     ['urls: ["ws://h:80", "nats://h:7422"]', /WebSocket and TCP URLs/, "warning"],
     ['url: "tls://alice@hub.example"', /name without a password/, "note"],
     ['url: "nats://a:b@hub.example"', /may cross the network unencrypted/, "warning"],

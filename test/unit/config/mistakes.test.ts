@@ -66,6 +66,21 @@ for (const [written, meant] of [
   });
 }
 
+test("a separator inside a denied token gets a warning that admits the doubt", () => {
+  assert.match(
+    onlyWarning(user('publish { deny: "users.auth0|123.>" }')),
+    /; if you mean a list, write \["users\.auth0", "123\.>"\]$/,
+  );
+});
+
+test("only a listed scheme gives a remote clear text, and an unknown one gets a warning", () => {
+  const remote = (scheme: string) => `leafnodes { remotes: [{ url: "${scheme}://hub:1" }] }`;
+  for (const scheme of ["nats", "NATS-leaf", "leaf", "leafnode", "tcp", "ws", "tls", "wss"])
+    assert.deepEqual(warningsOf(remote(scheme)), [], scheme);
+  for (const scheme of ["tsl", "wws", "http", "nats-route"])
+    assert.match(onlyWarning(remote(scheme)), /is unknown, so this remote requires TLS/);
+});
+
 test("ordinary settings give no warning", () => {
   const subjects = [
     "$SYS.ACCOUNT.>",

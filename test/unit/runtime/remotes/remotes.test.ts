@@ -309,7 +309,7 @@ test("a reload changes one link and leaves the other alone", async (t) => {
   );
 });
 
-for (const scheme of ["tls", "ssl", "https", "nats+tls"])
+for (const scheme of ["tls", "ssl", "https", "nats+tls", "tsl"])
   test(`a ${scheme}:// URL joins no hub without TLS, and the log says why`, async (t) => {
     const hub = await server(t, hubOptions);
     const url = hub.leafUrl?.replace("nats://", `${scheme}://`) ?? "";

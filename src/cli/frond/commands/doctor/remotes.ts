@@ -7,7 +7,6 @@ import { checkCredentials } from "./credential-files.ts";
 import { dialsWithTls } from "../../../../runtime/remotes/remote-tls.ts";
 import type { Examination } from "./finding.ts";
 
-const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
 const HTTP_PORTS = [80, 8080, 8222];
 /** The characters that Go's URL parser accepts before the `@`. */
 const USERINFO = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/;
@@ -73,13 +72,6 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   const authority = raw.replace(/^[a-z0-9+.-]+:\/\//i, "").replace(/[/?#].*$/, "");
   const [, userinfo = ""] = /^(.*)@/.exec(authority) ?? [];
   const address = authority.slice(userinfo === "" ? 0 : userinfo.length + 1);
-  if (!SCHEMES.includes(url.scheme) && !asksForTls(url.scheme)) {
-    exam.add("warning", at, [
-      `the scheme ${url.scheme}:// is treated as plain TCP`,
-      "unknown schemes are accepted, so a typo connects without TLS or WebSocket",
-      "use nats-leaf://, tls://, ws:// or wss://",
-    ]);
-  }
   if (url.scheme.startsWith("ws") && !/:\d+$/.test(address)) {
     exam.add("error", at, [
       `${url.scheme}:// without a port means port 7422 here`,
