@@ -234,3 +234,26 @@ test("the stored sample with unused space opens, and is what this release writes
   deepEqual([other.texts(), other.host.lines], [texts, []]);
   ok(unused(other).every((size) => size > 0));
 });
+
+for (const isTorn of [true, false])
+  test(`an atomic group that extends the unused space is ${isTorn ? "dropped if only its end is stored" : "kept"}`, () => {
+    const { it, texts, path, size } = busyLog();
+    const before = contentOf(it, path);
+    // The second member begins exactly where the file has ended.
+    const group = ["first".padEnd(before.length - size - 20, "."), "second", "third"];
+    it.log.atomically(() => it.append(...group));
+    it.log.flush();
+    it.crash(() => isTorn && overwrite(it, path, 0, before));
+    deepEqual(it.texts(), isTorn ? texts : [...texts, ...group]);
+    equal(it.log.lost.count > 0, isTorn);
+  });
+
+test("an atomic group is kept after skipped sequences, and without its erased first member", () => {
+  const { it, texts } = busyLog();
+  it.log.skipTo(300);
+  it.log.atomically(() => it.append("first", "second", "third"));
+  it.log.erase(301);
+  it.log.flush();
+  it.crash();
+  deepEqual(it.texts(), [...texts, "second", "third"]);
+});

@@ -1,6 +1,7 @@
 /** When a write fails, each answer matches what has happened. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { type Completion, StorageError } from "../../../../src/storage/index.ts";
 import { Harness, type HarnessOptions, type Loose } from "../harness.ts";
 import { addConsumer, fillAfterCheck } from "./steps.ts";
 
@@ -173,4 +174,44 @@ test("a disk that takes more than it reports as free is used", (t) => {
   const freeBytes = h.disk.freeBytes.bind(h.disk);
   t.mock.method(h.disk, "freeBytes", (mayEstimate?: boolean) => (mayEstimate ? 0 : freeBytes()));
   equal(h.publish("s.a", "x".repeat(100_000)).seq, 4);
+});
+
+for (const fault of ["full", "read-only"])
+  test(`a start on a ${fault} disk shows the messages before a torn write`, () => {
+    const h = start({ syncsFirst: true, syncsOnDemand: true });
+    const [path = ""] = h.disk.paths().filter((one) => /S-\w+\/\d+-\w+\.log$/.test(one));
+    h.disk.write(path, h.disk.size(path), Uint8Array.of(1), () => {});
+    if (fault === "full") h.disk.capacity = h.disk.usedBytes;
+    else h.disk.isReadOnly = true;
+    h.restart({ kill: true });
+    h.advance(10);
+    const { messages, last_seq } = h.state();
+    deepEqual([messages, last_seq], [3, 3]);
+  });
+
+test("no answer names a message whose sync has failed for lack of space", (t) => {
+  const h = start({ syncsFirst: true, syncsOnDemand: true });
+  t.mock.method(h.disk, "sync", (_path: string, done: Completion) =>
+    h.clock.defer(() => done(new StorageError("full", "no space left on device"))),
+  );
+  match(errorOf(h.publish("s.a", "new")), /no space/);
+  const { messages, last_seq } = h.state();
+  deepEqual([messages, last_seq], [3, 3]);
+});
+
+test("an ack whose sync has failed is not confirmed, and is kept once a later start confirms it", () => {
+  const h = start({ syncsFirst: true, syncsOnDemand: true });
+  h.api("CONSUMER.CREATE.S.C", {
+    stream_name: "S",
+    config: { durable_name: "C", ack_policy: "explicit" },
+  });
+  const { reply } = h.request("$JS.API.CONSUMER.MSG.NEXT.S.C");
+  h.disk.failsSyncs = true;
+  for (let attempt = 0; attempt < 2; attempt++) deepEqual(h.requestMany(reply, "+ACK"), []);
+  h.disk.failsSyncs = false;
+  h.restart({ kill: true });
+  equal(h.requestMany(reply, "+ACK").length, 1);
+  h.disk.powerOff();
+  h.restart({ kill: true });
+  equal(h.api("CONSUMER.INFO.S.C").ack_floor.stream_seq, 1);
 });

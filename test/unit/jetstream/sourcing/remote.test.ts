@@ -543,3 +543,18 @@ test("each origin of one name continues after its own last copy by nats-server 2
     deepEqual(starts, [51, 21, 8, "all"]);
   }
 });
+
+test("flow control whose reply subject is marked as foreign is answered with that mark", (t) => {
+  const origin = new Origin();
+  origin.accept({ ack_policy: "flow_control" });
+  origin.deliver(7, 1);
+  const route = t.mock.method(origin.h.bus(), "route");
+  origin.flowControl(" $JS.API.STREAM.DELETE.T");
+  origin.flowControl(" $JS.FC.O.C.x");
+  origin.h.advance(100);
+  const subjects = route.mock.calls.map((call) => call.arguments[0].subject);
+  deepEqual(
+    subjects.filter((subject) => /\$JS\.(FC|API)\./.test(subject)),
+    [" $JS.FC.O.C.x"],
+  );
+});
