@@ -33,6 +33,7 @@ export { readOnly } from "./read-only-disk.ts";
 export { RecordView } from "./read/segment-reader.ts";
 export { MARK_FILE, OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, readHint, replaceFile, runSteps, type Steps } from "./steps.ts";
+export type { Prerequisite } from "./space/deferred-removals.ts";
 export { SimulatedDisk } from "./memory/simulated-disk.ts";
 export type { ScannedFrame } from "./read/segment-scan.ts";
 export { SavedIndex } from "./tables/saved-index.ts";

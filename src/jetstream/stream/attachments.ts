@@ -23,6 +23,7 @@ export interface StreamConsumer {
     readonly inactive_threshold: number;
     readonly deliver_subject: string;
     readonly ack_policy: string;
+    readonly mem_storage: boolean;
     readonly metadata: ReadonlyMap<string, string>;
   };
   /** The members of `ConsumerInfo`. `isListed` leaves out the server's version. */

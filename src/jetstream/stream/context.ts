@@ -18,6 +18,8 @@ export interface StreamContext extends Pick<
   readonly clock: StreamClock;
   readonly account: AccountContext;
   readonly isStopped: boolean;
+  /** All consumers store their state, so a start can repeat the removals of their acks. */
+  readonly keepsAcks: boolean;
   lastSeqOf(subject: Latin1): number;
   remove(seq: number, reason: RemovalReason): boolean;
   countUsage(): void;

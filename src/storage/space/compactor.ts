@@ -31,6 +31,8 @@ export interface Compacted {
   readonly unwritten: UnwrittenRemovals;
   /** Makes the removals durable that allow a deletion or a rewrite. */
   sync(done: Completion): void;
+  /** Queues the removals that wait for another log. */
+  recordDeferred(done: Completion): void;
   /** Reports and removes a record that is damaged. */
   lose(seq: number, segment: Segment): void;
 }
@@ -132,6 +134,7 @@ export class Compactor {
   *#dropFromFullDisk(): Steps {
     const { unwritten } = this.#log;
     const { index } = this.#state;
+    if (this.#findUnused().length > 0) yield (done) => this.#log.recordDeferred(done);
     if (unwritten.hasChanged) yield* unwritten.save();
     const floor = index.count === 0 ? Infinity : unwritten.savedFloor;
     // This file has the newest notes. The mark can stand in for it only if no older file remains.

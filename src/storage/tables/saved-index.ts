@@ -348,7 +348,7 @@ export class SavedIndex implements IndexKeeper {
       this.#ownerBlocks = null;
     } else if (this.#cache.hasTooManyPatches && this.#log.failure === null) {
       const patched = tables.freezePatches();
-      if (patched.length > 0) yield (done) => this.#log.sync(done);
+      if (patched.length > 0) yield (done) => this.#log.syncAll(done);
       yield* tables.writePatches(patched);
     }
     if (action !== null) yield* tables.tidy();
@@ -366,7 +366,7 @@ export class SavedIndex implements IndexKeeper {
     if (edits.size === 0) return;
     try {
       // Otherwise a power cut could bring back records whose name is gone.
-      yield (done) => this.#log.sync(done);
+      yield (done) => this.#log.syncAll(done);
       for (const [number, edit] of edits) {
         const isEdited = yield* editBlock(state, blocks.positions.slice(number, number + 2), edit);
         if (!isEdited) return this.outdate();
@@ -460,7 +460,7 @@ export class SavedIndex implements IndexKeeper {
     ];
     this.#isOutdated = false;
     try {
-      yield (done) => this.#log.sync(done);
+      yield (done) => this.#log.syncAll(done);
       yield* tables.writePatches(patched);
       for (const file of saved.keys()) {
         if (!file.isWritten) yield (done) => file.write(done);

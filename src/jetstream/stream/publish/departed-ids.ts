@@ -1,12 +1,21 @@
 /**
- * Stores the IDs of the messages that leave a work queue within its duplicate window, because a start
- * cannot read those from the queue.
+ * Stores the IDs of the messages that leave a work queue, because a start cannot read those from the
+ * queue: those within the duplicate window, and a spool's until their run is saved.
  *
  * An ID is stored when its message is removed. If it were stored sooner, it could survive a power failure
- * without its message, and the publisher's retry would be dropped. The IDs go into a journal. Those that
- * the journal has not synced yet are also in a note, which shares the write of the removal.
+ * without its message, and the publisher's retry would be dropped. The IDs go into a journal, and the
+ * removal is written only when that is synced.
  */
-import { latin1, type Latin1, latin1Bytes, messageOf, wallTime } from "../../../core/index.ts";
+import {
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  messageOf,
+  type Millis,
+  wallTime,
+} from "../../../core/index.ts";
+import type { Prerequisite } from "../../../storage/index.ts";
+import type { Timer } from "../../base/host.ts";
 import { type Journal, MessageView } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
 import { keyOf } from "./id-window.ts";
@@ -14,8 +23,8 @@ import { keyOf } from "./id-window.ts";
 /** The name of the journal and of the note. */
 const NAME = "ids";
 const VERSION = "1";
-/** A full disk needs room for all notes in one sector. A full note starts a sync of the journal. */
-const MAX_NOTE_BYTES = 512;
+/** Removals share one sync of the journal for this long. After a crash, the consumers' state repeats them. */
+const REMOVAL_DELAY: Millis = 5000;
 /** The journal has an older and a newer part. When the newer one reaches this size, the older one is deleted. */
 const MAX_PART_BYTES = 16 * 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
@@ -44,20 +53,19 @@ export class DepartedIds {
   #journal: Journal | null | undefined;
   #older = emptyPart();
   #newer = emptyPart();
-  /** The entries of the note, each after a line break. */
-  #recent: string;
-  #unsyncedBytes: number;
-  #isSyncing = false;
+  readonly #timer: Timer;
+  #isNoteSynced = false;
 
+  /** An ID that `isExpired` need not be stored. */
   constructor(stream: StreamContext, isExpired: (message: Stamp) => boolean) {
     this.#stream = stream;
     this.#isExpired = isExpired;
-    this.#recent = stream.store.getNote(NAME)?.slice(VERSION.length) ?? "";
-    this.#unsyncedBytes = this.#recent.length;
+    this.#timer = stream.host.timer(() => this.#recordRemovals());
   }
 
   /** Visits the IDs, also expired ones. The view has the message's sequence, time and subject. */
   read(visit: (id: Latin1, view: MessageView) => void): void {
+    // 2.0.0 has put its newest entries into the note.
     const [version, ...noted] = this.#stream.store.getNote(NAME)?.split("\n") ?? [];
     if (version !== VERSION) return;
     const stored = this.#guarded(() => this.#open()?.read()) ?? [];
@@ -74,19 +82,22 @@ export class DepartedIds {
     }
   }
 
-  /** Call it right before the message is removed. */
-  add(id: Latin1, view: MessageView): void {
-    if (this.#isExpired(view)) return;
+  /** Call it right before the message is removed. Returns what the removal must wait for. */
+  add(id: Latin1, view: MessageView): Prerequisite | null {
+    if (this.#isExpired(view)) return null;
+    const { store, options } = this.#stream;
     const text = JSON.stringify([view.seq, view.time, view.subject(), keyOf(id)]);
     this.#append(text);
     this.#count(view, text);
-    const recent = `${this.#recent}\n${text}`;
-    const start = recent.indexOf("\n", recent.length - MAX_NOTE_BYTES);
-    this.#recent = start < 0 ? "" : recent.slice(start);
-    this.#stream.store.setNote(NAME, VERSION + this.#recent);
-    this.#unsyncedBytes += text.length + 1;
-    this.#syncIfDue(text.length);
+    if (store.getNote(NAME) === null) store.setNote(NAME, VERSION);
     if (this.#newer.bytes > MAX_PART_BYTES) this.#dropOlder();
+    if (!this.#timer.isSet)
+      this.#timer.set(options.syncsFirst && this.#stream.keepsAcks ? REMOVAL_DELAY : 0);
+    return this.#whenSaved;
+  }
+
+  stop(): void {
+    this.#timer.clear();
   }
 
   /** Deletes the parts whose IDs have all expired. */
@@ -113,17 +124,25 @@ export class DepartedIds {
     this.#newer = emptyPart();
   }
 
-  /** Starts the sync while the note still has room for an entry of this size. A sync interval also applies to the IDs. */
-  #syncIfDue(size: number): void {
-    if (!this.#stream.options.syncsFirst) return;
-    if (this.#isSyncing || this.#unsyncedBytes + size < MAX_NOTE_BYTES) return;
-    this.#isSyncing = true;
-    this.#unsyncedBytes = 0;
-    this.#journal?.sync((error) => {
-      this.#isSyncing = false;
-      if (error === null) this.#syncIfDue(0);
+  #recordRemovals(): void {
+    this.#stream.store.recordDeferred((error) => {
+      if (error !== null && !this.#stream.isStopped) this.#timer.set(REMOVAL_DELAY);
     });
   }
+
+  /** A sync interval also applies to the IDs. */
+  readonly #whenSaved: Prerequisite = (done) => {
+    const { options, store } = this.#stream;
+    const journal = this.#open();
+    if (journal === null) done(null);
+    else if (!options.syncsFirst) journal.whenCommitted(done);
+    else if (this.#isNoteSynced) journal.sync(done);
+    else
+      store.sync((error) => {
+        this.#isNoteSynced = error === null;
+        journal.sync((other) => done(error ?? other));
+      });
+  };
 
   #open(): Journal | null {
     if (this.#journal === undefined)

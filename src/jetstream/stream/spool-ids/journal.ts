@@ -48,6 +48,10 @@ export class RunJournal {
   /** The first message whose ID is not saved, and the stream's gaps and the time when it was stored. */
   #unsaved = { seq: 0, gaps: 0, at: 0 };
   #unsavedBytes = 0;
+  /** The lowest sequence among the changes that no record has, and among those of the unsynced records. */
+  #changedFrom = Infinity;
+  #takenFrom = Infinity;
+  #taken = 0;
   /** 0 if the next record must be a snapshot. */
   #snapshotBytes = 0;
   #isSaving = false;
@@ -78,11 +82,20 @@ export class RunJournal {
       this.#use((log) => log.replace(this.#encode([], first - 1, null)));
       last = null;
     }
+    // The last run may have ended before it synced these records.
+    this.#takenFrom = last === null ? Infinity : 0;
+    if (last !== null && this.#isQueue) this.#sync();
     return last?.seq ?? first - 1;
+  }
+
+  /** HOT PATH. See `SpoolIds.mayLack`. */
+  mayLack(seq: number): boolean {
+    return this.isPaused || seq >= this.#changedFrom || seq >= this.#takenFrom;
   }
 
   /** HOT PATH. The run has got the ID of this message. */
   changed(run: Run, seq: number): void {
+    if (seq < this.#changedFrom) this.#changedFrom = seq;
     if (run.isChanged) return;
     run.isChanged = true;
     if (this.#changed.push(run) > 1) return;
@@ -130,7 +143,20 @@ export class RunJournal {
       this.#isSaving = false;
       if (error !== null) this.#snapshotBytes = 0;
       else if (!this.#isStopped) this.#use(write);
-      if (mayBeGone && !this.#isStopped) this.#log?.sync(() => {});
+      if (error === null && (mayBeGone || this.#isQueue) && !this.#isStopped) this.#sync();
+    });
+  }
+
+  /** A work queue stores each ID separately until this log has synced it. */
+  get #isQueue(): boolean {
+    return this.#stream.config.retention === "workqueue";
+  }
+
+  #sync(): void {
+    const taken = this.#taken;
+    this.#log?.sync((error) => {
+      const hasAll = error === null && taken === this.#taken && this.#snapshotBytes > 0;
+      if (hasAll) this.#takenFrom = Infinity;
     });
   }
 
@@ -147,6 +173,9 @@ export class RunJournal {
     });
     for (const run of this.#changed) run.isChanged = false;
     this.#changed = [];
+    this.#takenFrom = Math.min(this.#takenFrom, this.#changedFrom);
+    this.#changedFrom = Infinity;
+    this.#taken++;
     this.#unsavedBytes = 0;
     const bytes = this.#encode(saved, store.lastSeq, store.lastTime()?.time ?? null);
     if (isWhole) this.#snapshotBytes = bytes.length;

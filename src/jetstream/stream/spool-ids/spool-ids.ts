@@ -67,6 +67,11 @@ export class SpoolIds {
     return hasJournal(this.#stream);
   }
 
+  /** HOT PATH. Whether a crash could lose the ID of this message, if the message were gone. */
+  mayLack(seq: number): boolean {
+    return this.#journal === null ? this.isSaved : this.#journal.mayLack(seq);
+  }
+
   /** Reads what was saved. Returns the first sequence whose message must be passed to `add`. */
   *load(): Work<number> {
     this.#isReading = true;

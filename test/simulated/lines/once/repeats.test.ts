@@ -155,3 +155,21 @@ test("the IDs of format version 1 are read", async (t) => {
   const { state } = await chain.at("hub").api("STREAM.INFO.T");
   equal((state as { last_seq?: number }).last_seq, 21);
 });
+
+test("a work queue that crashes right after its reader's acks stores no repeat", async (t) => {
+  const chain = await warm(t, { stream: { retention: "workqueue", duplicate_window: 2e9 } });
+  await chain.publishUnanswered(20);
+  await run(5 * SECOND);
+  const hub = chain.at("hub");
+  const config = { durable_name: "C", ack_policy: "explicit", deliver_subject: "work" };
+  const { messages } = hub.subscribe("work");
+  await hub.api("CONSUMER.CREATE.T.C", { stream_name: "T", config });
+  ok(await runUntil(() => messages.length === 21, SECOND));
+  for (let seq = 1; seq <= 21; seq++) hub.publish(`$JS.ACK.T.C.1.${seq}.${seq}.0.0`, "+ACK");
+  await run(100);
+  equal((await hub.api("STREAM.INFO.T")).state.messages, 0);
+  await chain.crash("hub", OUTAGE);
+  await chain.drain();
+  const { state } = await chain.at("hub").api("STREAM.INFO.T");
+  deepEqual([state.messages, state.last_seq], [0, 21]);
+});

@@ -3,10 +3,10 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Harness, SECOND } from "../harness.ts";
 
-function queue(): Harness {
+function queue(more: object = {}): Harness {
   const h = new Harness({ syncsFirst: true });
   h.addStream({ retention: "workqueue", duplicate_window: 60 * SECOND });
-  const config = { durable_name: "C", ack_policy: "explicit" };
+  const config = { durable_name: "C", ack_policy: "explicit", ...more };
   h.api("CONSUMER.CREATE.S.C", { stream_name: "S", config });
   return h;
 }
@@ -73,4 +73,52 @@ test("a note in the stored format of version 1 is read", () => {
   h.js.accounts.get("A")?.streams.get("S")?.store.setNote("ids", note);
   h.restart();
   equal(publish(h, "kept").duplicate, true);
+});
+
+/** Syncs of the IDs never end. */
+function stallIds(h: Harness): () => void {
+  const sync = h.disk.sync.bind(h.disk);
+  h.disk.sync = (path, done) => void (path.includes("ids/") || sync(path, done));
+  return () => void (h.disk.sync = sync);
+}
+
+for (const mem_storage of [false, true])
+  test(`no removal is durable before its ID (mem_storage: ${mem_storage})`, () => {
+    const h = queue({ mem_storage });
+    const ids = numbered(100);
+    const mend = stallIds(h);
+    pass(h, ids);
+    h.advance(10_000);
+    h.publish("s.b");
+    h.disk.powerOff();
+    mend();
+    h.restart({ kill: true });
+    ok(ids.every((id) => publish(h, id).duplicate === true));
+    equal(h.state().messages, mem_storage ? 101 : 1);
+  });
+
+test("the removals of a consumer in memory are written at once", () => {
+  const h = queue({ mem_storage: true });
+  pass(h, numbered(20));
+  h.advance(50);
+  h.restart({ kill: true });
+  equal(h.state().messages, 0);
+});
+
+test("slow acks share one sync of their IDs", () => {
+  const h = queue();
+  pass(h, ["first"]);
+  h.advance(10_000);
+  const sync = h.disk.sync.bind(h.disk);
+  let syncs = 0;
+  h.disk.sync = (path, done) => {
+    if (path.includes("/ids/")) syncs++;
+    sync(path, done);
+  };
+  for (const id of numbered(40)) {
+    pass(h, [id]);
+    h.advance(100);
+  }
+  h.advance(5000);
+  equal(syncs, 1);
 });
