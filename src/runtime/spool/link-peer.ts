@@ -2,13 +2,16 @@
 import {
   type BaseEngine,
   hashBytes,
+  type Latin1,
   type LeafState,
   type Link,
   type Match,
   Message,
   type PacedOutput,
   type QueueGroup,
+  queueGroup,
   roomForRelay,
+  SERVED_GROUP,
   subjectOf,
 } from "../../core/index.ts";
 import {
@@ -123,7 +126,8 @@ export class LinkPeer implements Peer {
     shared.sendsUrgent = this.#isUrgent;
     const start = this.position;
     try {
-      const isSent = shared.port.forward(this.link, m, this.#match as Match, this.#groups) > 0;
+      const groups = reply === "none" ? this.#groups : this.#withServed(record);
+      const isSent = shared.port.forward(this.link, m, this.#match as Match, groups) > 0;
       if (isSent) shared.ownMessages++;
       if (isSent && reply === "first" && record.replyEnd === 0 && !this.#isUrgent)
         this.#output.defaultLinger.added(this.link, start, this.#engine.now);
@@ -181,6 +185,14 @@ export class LinkPeer implements Peer {
       }
     }
     return this.#groups === null ? verdict : "wanted";
+  }
+
+  /** A site's spool must not give the message to a queue group that has had it. */
+  #withServed(record: SpoolRecord): QueueGroup[] | null {
+    const served = this.#leaf.handover.isOfSite ? record.servedGroups : "";
+    if (served === "") return this.#groups;
+    const marks = served.split(" ").map((name) => queueGroup((SERVED_GROUP + name) as Latin1, []));
+    return [...(this.#groups ?? []), ...marks];
   }
 
   readonly #isBehindLink = (sub: { readonly link: Link }): boolean => sub.link === this.link;

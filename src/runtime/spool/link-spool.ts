@@ -32,7 +32,7 @@ import {
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import { type Inbox, isOfSpoolBelow, withoutBatch } from "./inbox.ts";
+import { hasSpoolReply, type Inbox, isOfSpoolBelow, withoutBatch } from "./inbox.ts";
 import { LinkPeer } from "./link-peer.ts";
 import { Selection } from "./selection.ts";
 import type { SpoolServer } from "./slot.ts";
@@ -439,7 +439,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       this.#writer = source;
     }
     const { queues } = this.#account.resolve(m).result;
-    const served = queues.length === 0 ? "" : servedGroups(source, m, queues);
+    const served = servedGroups(source, m, queues);
     if (source !== null && this.#selection.acknowledges(source, m))
       return this.#takeAndAnswer(source, m, served);
     const single = withoutBatch(m);
@@ -498,9 +498,13 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
 /** The queue groups that get the message now, or got it before it came here. */
 function servedGroups(source: Link | null, m: Message, queues: readonly QueueGroup[]): string {
-  let served = "";
+  const custody = source?.leaf?.custody;
+  const isTold =
+    custody?.isAtSite === true && custody.isWanted && m.queues !== null && hasSpoolReply(m);
+  let served = isTold ? custody.served : "";
   for (const { name, subs } of queues) {
     let isServed = m.queues !== null && !m.queues.includes(name);
+    if (isServed && isTold) continue;
     // An isolated sender cannot name the groups behind other leaf links, and has served only its own.
     if (isServed && source?.leaf?.isolated === true) isServed = hasMemberAt(source, subs);
     for (let i = 0; i < subs.length && !isServed; i++) {

@@ -37,6 +37,12 @@ interface Output {
   markDirty(link: Link): void;
 }
 
+/**
+ * Towards a site, a spool names each queue group that has had the message with this prefix. A missing
+ * name would not do, because a group whose interest is still on its way is missing too.
+ */
+export const SERVED_GROUP = "$SERVED.";
+const isServed = (name: string): boolean => name.startsWith(SERVED_GROUP);
 const MAX_MARKS = 128;
 
 /** What the nth PONG has covered of the ordinary and the urgent queue. */
@@ -145,6 +151,8 @@ export class Custody {
   isAtSite = false;
   /** The message that is being routed is a trial. */
   isTrial = false;
+  /** The queue groups that have had that message, with blanks between them. */
+  served = "";
   /** The peer's spool has no inbox, so only a stream in the link's account can answer it. */
   isDirect = false;
   #state: keyof typeof CUSTODY_STATES = "byPong";
@@ -169,8 +177,14 @@ export class Custody {
   }
 
   /** HOT PATH. A message with a reply subject is about to be routed. */
-  received({ bytes, replyStart, replyEnd }: Message): void {
+  received(m: Message): void {
     if (!this.isWanted) return;
+    const { bytes, replyStart, replyEnd, queues } = m;
+    this.served = "";
+    if (queues?.some(isServed) === true) {
+      this.served = queues.filter(isServed).join(" ").replaceAll(SERVED_GROUP, "");
+      m.queues = queues.filter((name) => !isServed(name));
+    }
     this.isDirect ||= isDirectInbox(bytes, replyStart, replyEnd);
     this.isTrial = !this.isAtSite && isHandedOver(bytes, replyStart, replyEnd);
   }
