@@ -224,6 +224,10 @@ export class SpoolLink implements HubLink {
     return this.#inbox !== null;
   }
 
+  get isInboxDirect(): boolean {
+    return this.#inbox?.isDirect === true;
+  }
+
   /** A hub answers `$JS.API` from a leaf link, although it sends no such requests over one. */
   get apiPrefix(): string {
     const { remoteDomain, isSpoke, filter } = this.leaf;
@@ -253,7 +257,7 @@ export class SpoolLink implements HubLink {
   }
 
   mayRequest(subject: string): boolean {
-    if (this.#inbox?.isDirect === true) return false;
+    if (this.isInboxDirect) return false;
     if (!this.hasInbox || this.#owner.learned.refusesRequests || /\s/.test(subject)) return false;
     if (this.engine.options.maxPayload < MIN_PAYLOAD_FOR_REQUESTS) return false;
     return (
@@ -389,7 +393,7 @@ export class SpoolLink implements HubLink {
   /** The error for a subscription above the peer's limit names no subject, so silence confirms it. */
   #openInbox(): void {
     this.#inboxState = "announced";
-    if (this.#inbox?.isDirect === true) return;
+    if (this.isInboxDirect) return;
     this.#announceInbox(true);
     const { spool } = this.#owner;
     spool.hub?.requests.timeout(INBOX_WAIT, () => {
@@ -403,17 +407,23 @@ export class SpoolLink implements HubLink {
   }
 
   #announceInbox(isOn: boolean): void {
-    if (this.#inbox?.isDirect === true) return;
+    if (this.isInboxDirect) return;
     this.port.announceMarker(this.link, `${this.#inbox?.prefix}>` as Latin1, isOn);
   }
 
   /** The same answer on the reply subject of a spooled request, which starts at `subjectStart`. */
   #forPublisher(m: Message, subjectStart: number): Message | null {
-    const { bytes, subjectEnd } = m;
-    // The peer did not send on that subject, so a denial is no violation. An earlier spool needs the answer.
-    const isDenied =
-      this.leaf.receiveFilter?.allows(latin1(bytes, subjectStart, subjectEnd)) === false;
-    if (isDenied && repeatAge(bytes, subjectStart, subjectEnd) === NO_SPOOL) return null;
+    const { bytes, subjectEnd, payloadStart, headerLength, size } = m;
+    const subject = latin1(bytes, subjectStart, subjectEnd);
+    // The peer did not send on that subject, so a denial is no violation.
+    if (this.leaf.receiveFilter?.allows(subject) === false) {
+      if (repeatAge(bytes, subjectStart, subjectEnd) === NO_SPOOL) return null;
+      // The spool before this one awaits the answer.
+      const payload = bytes.subarray(payloadStart + headerLength, payloadStart + size);
+      const answer = this.port.frame({ subject, reply: "", header: null, payload });
+      this.port.publishPermitted(this.port.own(this.link.account), answer);
+      return null;
+    }
     const hash = hashBytes(this.engine.accounts.hashKey, m.bytes, subjectStart, m.subjectEnd);
     return Object.assign(new Message(), m, { subjectStart, hash, matchedIn: null });
   }

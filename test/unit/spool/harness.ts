@@ -46,6 +46,7 @@ export class PlainLink implements HubLink {
   isClustered = false;
   isSite = false;
   saysSafe = false;
+  isInboxDirect = false;
   hasInbox = false;
   interestKey = 0;
   pace = 1000;
