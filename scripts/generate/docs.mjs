@@ -10,6 +10,7 @@ import {
   TRANSPORT_PHASES,
 } from "../../src/core/contract/link-state.ts";
 import { ADVANCED_LIMITS, LIMITS } from "../../src/core/contract/limits.ts";
+import { CUSTODY_STATES, HANDOVER_STATES } from "../../src/core/model/link/custody.ts";
 import { REMOTE_STATES } from "../../src/core/contract/remote-states.ts";
 import {
   MESSAGE_EVENTS,
@@ -324,6 +325,27 @@ const messageStates = Object.entries(MESSAGE_PLACES).map(([state, { collection, 
 ]);
 const messageEvents = Object.entries(MESSAGE_EVENTS).map(([event, text]) => [code(event), text]);
 
+const exchangeStates = [
+  ["`Handover`", "`byPong`", "The peer does not know the word, so its PONG confirms a message."],
+  [
+    "`Handover`",
+    "`offered`",
+    "The peer knows it. A spool asks when it gets the link, and a hub when it passes a trial on.",
+  ],
+  ["`Handover`", "`asked`", "Only the word confirms a message."],
+  ["`Custody`", "`byPong`", "The peer has not asked. Its PONG waits until the messages are kept."],
+  [
+    "`Custody`",
+    "`asked`",
+    "Each PING gets its PONG at once, and the word when the messages are kept.",
+  ],
+  [
+    "`Custody`",
+    "`failed`",
+    "A stream has neither kept nor refused a message. PINGs get only PONGs until the link is closed.",
+  ],
+];
+
 const lifecycle = `# Life cycles of links, remotes, sockets and spooled messages
 
 Generated from the transition tables by \`npm run docs\`; do not edit. An event that a link's phase does not list is a
@@ -361,6 +383,17 @@ ${drawing(REMOTE_STATES)}
 Who reads from it (\`src/transports/node/tcp/socket-wire.ts\`).
 
 ${drawing(SOCKET_LIFE)}
+
+## The exchange of \`safe\`
+
+Each end of a leaf link has a \`Handover\` for the spooled messages that it sends, and a \`Custody\` for those that it receives
+(\`src/core/model/link/custody.ts\`). [How a spool sends](spool-internals.md#what-confirms-a-message) has the rules.
+
+${table(["owner", "state", "meaning"], exchangeStates)}
+
+${drawing(HANDOVER_STATES)}
+
+${drawing(CUSTODY_STATES)}
 
 ## A spooled message
 
