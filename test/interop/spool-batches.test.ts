@@ -151,7 +151,7 @@ test(
   },
 );
 
-test("a chain of spools keeps its receipts while the uplink is down", { skip }, async (t) => {
+test("a site takes over a machine's backlog, and sends it in batches", { skip }, async (t) => {
   const { nc, port } = await startHub(t, FAST);
   const site = await Site.start(t, port);
   await site.server.stop();
@@ -161,12 +161,12 @@ test("a chain of spools keeps its receipts while the uplink is down", { skip }, 
   const machine = await Site.start(t, Number(new URL(site.server.leafUrl).port), BATCH);
   await machine.publish("t.a", ["1"]);
   await replay(machine);
-  equal(spoolOf(machine.server).confirmed?.stream, 1);
+  await drained(site.server);
   await Promise.all([site.down(), machine.down()]);
   await machine.publish("t.a", numbers(2, 1000));
-  match((await replay(machine)).problem ?? "", /answers each message/);
+  equal((await replay(machine)).confirmed, 0);
   equal(spoolOf(site.server).msgs, 999);
-  await replay(site);
+  ok((await replay(site)).confirmed > 900);
   deepEqual(await stored(nc), numbers(1, 1000));
 });
 

@@ -5,26 +5,36 @@
  */
 import { isValidInterest, type Latin1, type Link, type Message } from "../../core/index.ts";
 import { type Millis, subjectOf, Sublist } from "../../core/index.ts";
+import type { SpoolHost } from "../../spool/index.ts";
 import type { Log } from "../../storage/index.ts";
 
 const NOTE = "hub.interest";
 /** Each segment of the log repeats the notes. A hub with more interest may want anything. */
 const MAX_NOTE_BYTES = 16 * 1024;
+const MAX_NOTED_SUBJECTS = 1024;
+/** Each new list costs a sync, so a hub whose interest keeps changing gets one only this often. */
+const NOTE_INTERVAL: Millis = 10_000;
 const MAX_SUBJECTS = 16_384;
 const SWEEP_INTERVAL: Millis = 60_000;
 const ALL = ">" as Latin1;
 
 export class HubInterest {
   readonly #log: Log;
+  readonly #host: SpoolHost;
   #index: Sublist<true>;
   /** The link's interest since the last sweep, and since the one before. */
   #recent = new Set<Latin1>();
   #earlier = new Set<Latin1>();
   #sweepAt: Millis = 0;
   #isChanged = false;
+  /** The list that is yet to be written. */
+  #unwritten: string | null = null;
+  /** Set during the pause after a write. */
+  #cancelPause: (() => void) | null = null;
 
-  constructor(log: Log) {
+  constructor(log: Log, host: SpoolHost) {
     this.#log = log;
+    this.#host = host;
     this.#index = indexOf((log.getNote(NOTE) ?? ALL).split(" ") as Latin1[]);
   }
 
@@ -40,7 +50,8 @@ export class HubInterest {
   }
 
   /** Call it while the link is ready. Each PONG leads here, so an idle link needs no timer. */
-  save(link: Link, now: Millis): void {
+  save(link: Link): void {
+    const now = this.#host.now();
     const isDue = now >= this.#sweepAt;
     if (isDue) {
       this.#sweepAt = now + SWEEP_INTERVAL;
@@ -49,16 +60,35 @@ export class HubInterest {
       for (const { subject } of link.subs?.values() ?? []) this.#add(subject);
     } else if (!this.#isChanged) return;
     this.#isChanged = false;
-    const subjects = [...this.#earlier.union(this.#recent)];
-    if (isDue) this.#index = indexOf(subjects);
-    // "$" is no subject of a message, and keeps the note of a hub without interest from being empty.
-    const text = ["$", ...subjects.sort()].join(" ");
-    this.#log.setNote(NOTE, text.length > MAX_NOTE_BYTES ? ALL : text);
+    if (isDue) this.#index = indexOf(this.#earlier.union(this.#recent));
+    const isLong = Math.max(this.#earlier.size, this.#recent.size) > MAX_NOTED_SUBJECTS;
+    // The "$" keeps the note of a hub without interest from being empty.
+    const text = isLong ? ALL : ["$", ...this.#earlier.union(this.#recent)].sort().join(" ");
+    this.#unwritten = text.length > MAX_NOTE_BYTES ? ALL : text;
+    if (this.#cancelPause === null) this.#write();
+  }
+
+  /** Call it before the spool closes. */
+  stop(): void {
+    this.#write();
+    this.#cancelPause?.();
+    this.#cancelPause = null;
   }
 
   mayWant(m: Message): boolean {
     const subject = subjectOf(m);
     return subject.startsWith("_") || this.#index.match(subject, []).length > 0;
+  }
+
+  /** After a power cut, an outdated list would withhold a subject from the hub. */
+  #write(): void {
+    const [log, text] = [this.#log, this.#unwritten];
+    this.#cancelPause?.();
+    this.#unwritten = this.#cancelPause = null;
+    if (text === null || text === log.getNote(NOTE)) return;
+    log.setNote(NOTE, text);
+    log.sync(() => {});
+    this.#cancelPause = this.#host.after(NOTE_INTERVAL, () => this.#write());
   }
 
   /** Returns whether the subject is new. Inboxes come and go all the time, so none is listed. */
@@ -70,7 +100,7 @@ export class HubInterest {
   }
 }
 
-function indexOf(subjects: readonly Latin1[]): Sublist<true> {
+function indexOf(subjects: Iterable<Latin1>): Sublist<true> {
   const index = new Sublist<true>();
   for (const one of subjects) if (isValidInterest(one)) index.insert(one, true);
   return index;

@@ -313,6 +313,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     // These links still have the messages that end with this spool, and send them again on a new link.
     for (const link of this.#transit === null || this.isDurable ? [] : engine.links.values())
       if (!this.#transit?.isSafe(link, Infinity)) engine.close(link, "Client Closed");
+    this.#transit?.hubInterest.stop();
     this.isActive = false;
     this.#acknowledgements?.commit();
     this.disconnect();
@@ -329,7 +330,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     if (this.#peer?.hasBecomeSite === true) this.connect(this.#peer.link);
     this.#notePermissions();
     const { link } = this;
-    if (link !== null && this.isReady) this.#transit?.hubInterest.save(link, this.host.now());
+    if (link !== null && this.isReady) this.#transit?.hubInterest.save(link);
     if (link?.paced?.shaper === null && this.hasUrgent) this.server.remotes.of(link)?.shapeLink();
     this.#acknowledgements?.commit();
     (this.#peer ?? this.spool).run();
@@ -447,6 +448,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       source !== null && transit !== null
         ? transit.take(source, single, served, index < 0)
         : this.spool.add(single, served, this.wanted.policy.idOf?.(m));
+    // A spool without an inbox, or with `confirm: hub`, sends no reply subject.
+    if (isStored && source !== null && transit === null)
+      this.#transit?.stored(source, this.spool.queue.log.lastSeq, null);
     this.wake();
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);

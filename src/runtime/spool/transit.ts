@@ -67,7 +67,7 @@ export class Transit {
     this.#owner = owner;
     this.#spool = owner.spool;
     this.#account = account;
-    this.hubInterest = new HubInterest(owner.spool.queue.log);
+    this.hubInterest = new HubInterest(owner.spool.queue.log, owner.host);
   }
 
   /** Whether a link below waits for messages that are still here. */
@@ -100,14 +100,18 @@ export class Transit {
     const isAtSite = isOutside && this.#isAtSite(source, m);
     const seq = this.#heldCopyOf(m) || this.#store(source, m, groups, isOutside, isAtSite);
     if (seq === 0) this.#refuse(source, m);
-    else if (source.leaf?.custody.isWanted === true) {
-      const mayReturn = isOutside && !isAtSite && !this.#owner.isDurable;
-      let unsafe = this.#unsafe.get(source);
-      if (unsafe === undefined) this.#unsafe.set(source, (unsafe = new Map<number, string>()));
-      unsafe.set((this.#lastUnsafe = seq), (mayReturn && spoolReplyOf(m)) || "");
-      if (unsafe.size % PRUNE_INTERVAL === 0) this.isSafe(source, seq - 1);
-    }
+    else this.stored(source, seq, isOutside && !isAtSite ? m : null);
     return seq > 0;
+  }
+
+  /** Makes the link's next `safe` wait for a message. Only the hub gets `returnable`. */
+  stored(source: Link, seq: number, returnable: Message | null): void {
+    if (source.leaf?.custody.isWanted !== true) return;
+    let unsafe = this.#unsafe.get(source);
+    if (unsafe === undefined) this.#unsafe.set(source, (unsafe = new Map<number, string>()));
+    const reply = returnable === null || this.#owner.isDurable ? null : spoolReplyOf(returnable);
+    unsafe.set((this.#lastUnsafe = seq), reply ?? "");
+    if (unsafe.size % PRUNE_INTERVAL === 0) this.isSafe(source, seq - 1);
   }
 
   /** Whether the link's messages up to `seq` are synced or have left. A spool that cannot sync must deliver them. */

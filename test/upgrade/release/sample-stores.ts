@@ -18,6 +18,7 @@ import { writeSampleRequests } from "./sample-requests.ts";
 import { writeSampleResolvers } from "./sample-resolver.ts";
 import { writeSampleManifest, writeSampleRoom } from "./sample-room.ts";
 import { writeSampleShare } from "./sample-share.ts";
+import { writeSampleSite } from "./sample-site.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
 export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
@@ -63,6 +64,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   writeSampleRoom(folder);
   writeSampleManifest(folder);
   await writeSampleShare(folder);
+  await writeSampleSite(folder);
   await writeSampleFullQueue(folder);
   await writeKilledStore(folder);
   writeSampleOffice(folder);

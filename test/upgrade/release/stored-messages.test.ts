@@ -17,6 +17,7 @@ import {
   STREAM_FOLDERS,
   type StoredStream,
 } from "./sample-stores.ts";
+import { AT_SITE, startSite } from "./sample-site.ts";
 import { PATIENT } from "../../support/until.ts";
 
 const LIMIT = { timeout: 120_000 };
@@ -156,4 +157,25 @@ for (const release of releasesWith("learned-streams")) {
     while (waiting()?.includes("telemetry.other")) await sleep(10);
     deepEqual(waiting(), Object.values(LEARNED));
   });
+}
+
+for (const release of ["format-1", ...releasesWith("site")]) {
+  test(
+    `${release}: a site's spool opens without a machine, and sends the urgent message first`,
+    LIMIT,
+    async (t) => {
+      const storeDir = copyOf(release, "site");
+      const hub = await startServer({ leafnodes: { port: -1 } });
+      t.after(() => hub.stop());
+      const client = await hub.connect();
+      t.after(() => client.close());
+      const messages = client.subscribe("telemetry.>", { max: AT_SITE.length });
+      await client.flush();
+      const site = await startSite(storeDir, hub.leafUrl);
+      t.after(() => site.stop());
+      const subjects = await Array.fromAsync(messages, ({ subject }) => subject);
+      // The alarm was stored last.
+      deepEqual(subjects, AT_SITE.toReversed());
+    },
+  );
 }

@@ -96,6 +96,17 @@ test("a site without a store_dir repeats nothing after a reset, and may lose its
   deepEqual([count, repeats], [50, 0]);
 });
 
+test("a spool in memory does not confirm a message without a reply subject before the hub has it", async (t) => {
+  const siteRemote = 'spool { subjects: ["t.>"], store: memory }';
+  const chain = await Chain.start(t, { site: "queue", siteRemote, spool: "confirm: hub" });
+  chain.cut();
+  chain.publish(10);
+  await run(MINUTE);
+  deepEqual(counts(chain), [10, 10]);
+  await chain.crash("site", SECOND);
+  await chain.expectAllOnce();
+});
+
 test("a repeat still reaches the site's stream that has refused the first copy", async (t) => {
   const chain = await Chain.start(t, { site: "queue", siteFile: "jetstream { domain: site }" });
   const site = chain.at("site");
