@@ -1,4 +1,4 @@
-/** Adapts a server to the `OperatorHost` interface that authentication uses. */
+/** Adapts a server to the interface that authentication uses. */
 import { SavedRevocations } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import { type Engine, type LogLevel, messageOf, stopSharing } from "../../core/index.ts";
@@ -6,7 +6,7 @@ import { buildClientTls } from "../../transports/node/index.ts";
 import { applyAccount } from "../accounts/accounts.ts";
 import type { ConnectionHub } from "../../runtime/connection.ts";
 import { StartError } from "../../runtime/start-error.ts";
-import type { OperatorHost } from "../accounts/operator.ts";
+import type { GatedHost, LoginGate } from "./authentication.ts";
 import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Slices } from "../sliced-tasks.ts";
 import type { System } from "../system/system.ts";
@@ -26,13 +26,14 @@ interface Served {
   readonly hub: ConnectionHub;
   readonly slices: Slices;
   readonly system: System;
+  readonly front: { readonly jwts: LoginGate };
   readonly jetstream: JetStreamSlot;
   readonly mqtt: MqttSlot;
   readonly sharedTokens: string | null;
   log(level: LogLevel, label: string, text: string): void;
 }
 
-export function authenticationHost(server: Served): OperatorHost {
+export function authenticationHost(server: Served): GatedHost {
   return {
     get engine() {
       return server.engine;
@@ -41,6 +42,7 @@ export function authenticationHost(server: Served): OperatorHost {
       return server.options;
     },
     crypto: server.crypto,
+    gate: server.front.jwts,
     slices: server.slices,
     log: (level, link, text) => {
       const label = link === null ? "" : (server.engine.links.get(link)?.label ?? "");

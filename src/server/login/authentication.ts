@@ -41,9 +41,11 @@ export interface AuthenticationHost {
 }
 
 /** Lets a login wait before it is checked. */
-interface LoginGate {
+export interface LoginGate {
   holds(request: AuthRequest, resume: () => void): boolean;
 }
+
+export type GatedHost = OperatorHost & { readonly gate: LoginGate };
 
 /** The authentication state of one server, which survives reloads. */
 export class Authentication {
@@ -52,22 +54,15 @@ export class Authentication {
   readonly curve: CurveKey;
   /** The embedding program's `authenticate` hook. */
   readonly program: ProgramUsers;
-  readonly #host: OperatorHost;
+  readonly #host: GatedHost;
   readonly #seed: string;
-  readonly #gate: LoginGate;
   #admissions: AdmissionTable | null = null;
   #inventedUser = "";
   #callout: Callout | null = null;
 
   /** `seed` is the encoded seed of the server's nkey. */
-  constructor(
-    host: OperatorHost,
-    settings: OperatorSettings | null,
-    seed: string,
-    gate: LoginGate,
-  ) {
+  constructor(host: GatedHost, settings: OperatorSettings | null, seed: string) {
     this.#host = host;
-    this.#gate = gate;
     this.#seed = seed;
     this.curve = new CurveKey(host.crypto);
     this.operator = settings === null ? null : new OperatorMode(settings, host);
@@ -105,7 +100,7 @@ export class Authentication {
     return new EngineAuthenticator(
       this.program.around(this.#inner(), this.admissions),
       this.program,
-      this.#gate,
+      this.#host.gate,
       this.#host,
     );
   }
