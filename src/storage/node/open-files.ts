@@ -47,6 +47,10 @@ function readProcessLimit(): number {
   }
 }
 
+/** The most files that all disks together keep open. */
+export const maxOpenFiles = (): number =>
+  Math.floor(SHARE_OF_LIMIT * (processLimit ??= readProcessLimit()));
+
 /** Runs an operation that needs a descriptor. If there is none, it closes a cached file first. */
 export function withDescriptor<T>(operation: () => T): T {
   try {
@@ -64,7 +68,7 @@ export class OpenFiles {
   /** In the order of opening. The oldest is closed first. */
   readonly #files = new Map<string, OpenFile>();
   readonly #resolve: (path: string) => string;
-  readonly #limit = (processLimit ??= readProcessLimit());
+  readonly #limit = maxOpenFiles();
   /** Runs while a file is open. */
   #sweeper: NodeJS.Timeout | undefined;
 
@@ -86,7 +90,7 @@ export class OpenFiles {
     }
     const full = this.#resolve(path);
     this.#evict(path);
-    const share = (SHARE_OF_LIMIT * this.#limit) / Math.max(caches.size, 1);
+    const share = this.#limit / Math.max(caches.size, 1);
     const capacity = Math.max(MIN_OPEN_FILES, Math.min(share, MAX_OPEN_FILES));
     while (this.#files.size >= capacity) if (!this.evictIdle()) break;
     const fd = withDescriptor(() => openFile(full, isWritable));

@@ -4,10 +4,11 @@
  */
 import { spawnSync } from "node:child_process";
 import { access, readdirSync, readFileSync } from "node:fs";
+import { threadPoolSize } from "../../core/index.ts";
 import { performanceNow } from "../timers.ts";
 
-const DEFAULT_POOL_SIZE = 4;
-const MAX_POOL = 1024;
+/** Each sync holds a thread. This pool takes about 0.8 MB more memory than the default one. */
+const LARGE_POOL_SIZE = 64;
 /** The number of threads that Node starts by itself. */
 const NODES_OWN = 7;
 const GROUPS = "/proc/self/cgroup";
@@ -42,10 +43,7 @@ export function poolThreads(): number {
   if (size !== undefined && (size > 0 || performanceNow() < checkedAt + RETRY_INTERVAL))
     return size;
   checkedAt = performanceNow();
-  // Parse the variable as libuv does.
-  const given =
-    Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? `${DEFAULT_POOL_SIZE}`, 10) || 1;
-  const wanted = given < 0 ? MAX_POOL : Math.min(given, MAX_POOL);
+  const wanted = threadPoolSize(process.env["UV_THREADPOOL_SIZE"]);
   size = Math.max(0, Math.min(wanted, threadsLeft()));
   // Threads in other containers count towards the user's limit too, and only a trial reveals them.
   if (!isProcHidden() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;
@@ -54,6 +52,34 @@ export function poolThreads(): number {
   access(".", () => {});
   return size;
 }
+
+/**
+ * Starts a pool in which many streams can sync at once, unless the user has chosen a size or a limit is
+ * near. Only the owner of the process may call this, before anything uses the pool.
+ */
+export function startLargePool(): void {
+  const { env } = process;
+  if (size !== undefined || env["UV_THREADPOOL_SIZE"] !== undefined || !fitsLargePool()) return;
+  const before = ownThreads();
+  env["UV_THREADPOOL_SIZE"] = String(LARGE_POOL_SIZE);
+  access(".", () => {});
+  // A preloaded module has already started the pool.
+  if (ownThreads() < before + LARGE_POOL_SIZE) delete env["UV_THREADPOOL_SIZE"];
+  size = threadPoolSize(env["UV_THREADPOOL_SIZE"]);
+}
+
+function fitsLargePool(): boolean {
+  if (isProcHidden() || threadsLeft() < 4 * LARGE_POOL_SIZE) return false;
+  // Each thread reserves 8 MB for its stack.
+  const isSpaceLimited = numberIn("/proc/self/limits", /^Max address space +(\d+)/m) > 0;
+  if (isSpaceLimited || numberIn("/proc/sys/vm/overcommit_memory") === 2) return false;
+  // Only a container's root group has this file. The limits of its parents are hidden.
+  const isContained =
+    textIn("/sys/fs/cgroup/pids.max") + textIn("/sys/fs/cgroup/pids/pids.max") !== "";
+  return !(isContained || leftToUser() < PLENTY) || canStart(LARGE_POOL_SIZE + NODES_OWN);
+}
+
+const ownThreads = (): number => numberIn("/proc/self/status", /^Threads:\s+(\d+)/m);
 
 /** The threads still allowed by the process's control groups and the user's limit. Linux only. */
 function threadsLeft(): number {

@@ -68,6 +68,20 @@ for (const limit of [container, service, user, neighbour])
     },
   );
 
+test("only a server with streams and room for many threads gets a large pool", LINUX, async (t) => {
+  const streams = 'jetstream { store_dir: "store" }';
+  const cases: [System, string][] = [
+    [container(100), `${LISTEN}, ${streams}`],
+    [container(1000), `${LISTEN}, ${streams}`],
+    [{ ...container(1000), room: "20" }, `${LISTEN}, ${streams}`],
+    [container(1000), `${LEAF.replace("localhost", "127.0.0.1")}, ${streams}`],
+  ];
+  const servers = cases.map(([system, config]) => start(t, system, config));
+  for (const server of servers) await server.ready();
+  const [usual = 0, ...others] = servers.map(threadsOf);
+  assert.deepEqual(others, [usual + 60, usual, usual]);
+});
+
 slowTest("without a thread a leaf still resolves its hub's name", LINUX, async (t) => {
   const server = start(t, container(0), LEAF);
   await server.logged(/dial tcp .*: connect: /);

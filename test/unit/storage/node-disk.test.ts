@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { Log, RecordView, type Disk } from "../../../src/storage/index.ts";
-import { nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
+import { NodeDisk, nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
 import { ReadLatency } from "../../../src/storage/node/read-latency.ts";
 import { slowTest } from "../../support/slow.ts";
 import { moduleUrl } from "../../support/root.ts";
@@ -121,6 +121,42 @@ test("a sync waits for a free file descriptor instead of failing", async (t) => 
   });
   equal(await new Promise((resolve) => disk.syncFolder("", resolve)), null);
   equal(opening.mock.callCount(), process.platform === "win32" ? 0 : 2);
+});
+
+for (const [threads, syncs] of [
+  ["1", 1],
+  ["4", 3],
+  ["32", 28],
+] as const)
+  test(`a pool of ${threads} threads runs ${syncs} syncs at once, and reads beside them`, async (t) => {
+    const { env } = process;
+    const root = folder(t);
+    process.env = { ...env, UV_THREADPOOL_SIZE: threads };
+    const disk = new NodeDisk(root, () => {});
+    process.env = env;
+    const sync = t.mock.method(fs, "fdatasync", () => {});
+    syncBuiltinESMExports();
+    t.after(() => {
+      sync.mock.restore();
+      syncBuiltinESMExports();
+      disk.close();
+    });
+    for (let n = 0; n < 40; n++) {
+      disk.write(`${n}`, 0, Uint8Array.of(n), () => {}, true);
+      disk.sync(`${n}`, () => {});
+    }
+    const into = new Uint8Array(1);
+    await new Promise((resolve) => disk.readInBackground("39", 0, into, resolve));
+    deepEqual([sync.mock.callCount(), into[0]], [syncs, 39]);
+  });
+
+test("a file with unsynced writes has no dropped ones", async (t) => {
+  const disk = await openNodeDisk(folder(t));
+  t.after(() => disk.close());
+  for (const size of [1, 4096, 2_500_001]) {
+    disk.write(`${size}`, 0, new Uint8Array(size).fill(7), () => {}, true);
+    equal(disk.hasDroppedWrites(`${size}`), false);
+  }
 });
 
 const failure = (code: string): Error => Object.assign(new Error(code), { code });
