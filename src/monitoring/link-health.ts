@@ -14,7 +14,7 @@ import {
   type SpoolEntry,
 } from "./link-status.ts";
 
-/** What a spool has lost since the server started, and what it is about to lose. */
+/** What a spool has lost since its folder was created, and what it is about to lose. */
 export interface SpoolHealth {
   /** The messages that wait. */
   readonly msgs: number;
@@ -115,6 +115,7 @@ export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
   const losses = Object.entries({
     ...spool.discarded,
     damaged: spool.damaged ?? 0,
+    ...spool.lost,
   })
     .filter(([, count]) => count > 0)
     .map(([cause, count]) => ({ cause, count, text: LOSS_TEXTS.get(cause) ?? cause }))

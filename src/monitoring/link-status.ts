@@ -133,6 +133,8 @@ export interface SpoolEntry {
   readonly oldest_age?: string;
   readonly discarded?: Readonly<Record<string, number>>;
   readonly damaged?: number;
+  /** Both of these by cause, including earlier runs. */
+  readonly lost?: Readonly<Record<string, number>>;
   /** What weakens the spool's guarantee, as a sentence. */
   readonly warning?: string;
   readonly last_loss_age?: string;

@@ -4,6 +4,12 @@ import { formatDuration, latin1ToUtf8, quoteText } from "../core/index.ts";
 import { type JsonObject, omit } from "./json.ts";
 
 const LIMIT_NAMES = { maxBytes: "max_bytes", maxMsgs: "max_msgs", maxAge: "max_age" } as const;
+const CAUSES = {
+  ...LIMIT_NAMES,
+  noInterest: "no_interest",
+  damaged: "damaged",
+  purged: "purged",
+} as const;
 
 export interface SpoolView {
   /** The ID of the spool's remote, or null for a hub's spool. */
@@ -30,6 +36,16 @@ export interface SpoolView {
     readonly batches?: { readonly confirmed: number; readonly problem: string };
     readonly overheadBytes?: number;
     readonly damaged: number;
+    readonly lost?: Readonly<Record<Exclude<keyof typeof CAUSES, "purged">, number>>;
+    readonly losses?: readonly {
+      readonly reason: keyof typeof CAUSES;
+      readonly count: number;
+      readonly firstSeq: number | null;
+      readonly lastSeq: number | null;
+      readonly from: Date | null;
+      readonly to: Date | null;
+    }[];
+    readonly keptBytes?: number;
     readonly isFull: boolean;
     readonly error: string;
     readonly lastLossAge?: Millis | null;
@@ -50,6 +66,22 @@ export interface SpoolView {
   /** Whether `latest` covers this subject. */
   replaces(subject: Latin1): boolean;
 }
+
+function lostJson({ lost }: SpoolView["state"]): JsonObject | undefined {
+  const counts = Object.entries(lost ?? {}).filter(([, count]) => count > 0);
+  const named = counts.map(([reason, count]) => [CAUSES[reason as keyof typeof CAUSES], count]);
+  return named.length === 0 ? undefined : (Object.fromEntries(named) as JsonObject);
+}
+
+export const lossesJson = ({ losses = [] }: Pick<SpoolView["state"], "losses">): JsonObject[] =>
+  losses.map(({ reason, count, firstSeq, lastSeq, from, to }) => ({
+    cause: CAUSES[reason],
+    count,
+    first_seq: firstSeq ?? undefined,
+    last_seq: lastSeq ?? undefined,
+    from: from?.toISOString(),
+    to: to?.toISOString(),
+  }));
 
 export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
   if (view === undefined) return undefined;
@@ -82,6 +114,9 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     refused: state.refused,
     refusal: omit(state.refusal),
     damaged: state.damaged,
+    lost: lostJson(state),
+    losses: omit(lossesJson(state)),
+    kept_bytes: omit(state.keptBytes ?? 0),
     full: state.isFull,
     limits: {
       max_bytes: limits.maxBytes,

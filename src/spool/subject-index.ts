@@ -151,7 +151,9 @@ export class SubjectIndex {
 
   #add(m: Incoming, seq: number, isUrgent: boolean): void {
     if (isUrgent) this.#urgentSeqs.push(seq);
-    if (this.latest.match(m)) this.#addLatest(subjectOf(m), seq);
+    // An old value that is sent again neither replaces another one nor is replaced.
+    const isLatest = this.latest.match(m) && !(m instanceof SpoolRecord && m.copyOf > 0);
+    if (isLatest) this.#addLatest(subjectOf(m), seq);
     else if (!isUrgent) return;
     if (--this.#addsUntilPruning === 0) this.#prune();
   }

@@ -27,8 +27,10 @@ export function copyOldest(source: SpoolQueue, target: Spool): number {
     bytes += size;
     const age = source.ageOf(record);
     const waiting = index.replacedSeq(record);
-    if (settings.maxAge > 0 && age >= settings.maxAge) target.countRemoval("maxAge");
-    else if (queue.has(waiting) && queue.read(waiting, rival) && queue.ageOf(rival) < age)
+    if (settings.maxAge > 0 && age >= settings.maxAge) {
+      queue.history.note("maxAge", 0, queue.date - age);
+      target.countRemoval("maxAge");
+    } else if (queue.has(waiting) && queue.read(waiting, rival) && queue.ageOf(rival) < age)
       target.countRemoval("replaced");
     else {
       const isMarked = record.wasServed(URGENT);

@@ -46,3 +46,16 @@ export function byteSize(value: string): number {
   const power = "kmgt".indexOf((match[2] ?? "").toLowerCase() || "-") + 1;
   return Math.round(Number(match[1]) * 1024 ** power);
 }
+
+/** A date, or an age in milliseconds. */
+export function moment(text: string): Date | number {
+  const [, day] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:|$)/i.exec(text) ?? [];
+  if (day === undefined && /^[\d.]+[a-z]|^0$/i.test(text)) return duration(text);
+  const date = new Date(text === day || /(?:Z|[+-]\d\d:?\d\d)$/i.test(text) ? text : `${text}Z`);
+  // `Date` would turn February 30 into a day of March.
+  if (day !== undefined && !Number.isNaN(date.getTime()) && new Date(day).toJSON()?.startsWith(day))
+    return date;
+  throw new InvalidArgumentError(
+    "expected an age such as 1d, or a date such as 2027-03-01 or 2027-03-01T08:00+01:00",
+  );
+}

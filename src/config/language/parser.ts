@@ -10,6 +10,7 @@ import type { Place } from "../config-error.ts";
 import type { ConfigHost } from "../config-host.ts";
 import type { Token } from "./cursor.ts";
 import { asksForDefaultSync, isFallbackSync } from "./default-sync.ts";
+import { withNewOptions } from "./since-3.ts";
 import { Lexer } from "./lexer.ts";
 import { withoutSeparators } from "./separators.ts";
 import { type ConfigNode, type ConfigValue, isSecretKey } from "./value.ts";
@@ -90,7 +91,7 @@ class Parser {
   ) {
     this.#host = host;
     this.#fractions = (below) => fractions([...this.#keys.map((key) => key.text), ...below]);
-    this.#lexer = new Lexer(text, () => this.#fractions([]));
+    this.#lexer = new Lexer(withNewOptions(text), () => this.#fractions([]));
     this.#file = file;
     this.#resolving = resolving;
     this.#depth = depth;

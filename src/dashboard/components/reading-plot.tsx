@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import type { ReadingChart } from "../../fleet/contract/readings.ts";
+import type { ChartGaps, ReadingChart } from "../../fleet/contract/readings.ts";
 import { dateText, NONE } from "../format.ts";
 import { AXIS, COLOURS, useWidth } from "./charts.tsx";
 
@@ -11,6 +11,8 @@ const [MINUTE, DAY] = [60_000, 86_400_000];
 /** The line breaks at a pause of this many median intervals. */
 const GAP_INTERVALS = 5;
 const FEW_POINTS = 60;
+const MIN_BAND_WIDTH = 3;
+const BAND_COLOUR = "rgb(217 119 6 / 28%)";
 const DIGIT_WIDTH = 7;
 const NUMBER = new Intl.NumberFormat("en", { maximumSignificantDigits: 12 });
 
@@ -63,7 +65,24 @@ function dotted({ data: [, values = []] }: uPlot): number[] {
   return [...values.keys()].filter((i) => has(i) && (values.length <= FEW_POINTS || !has(i + 1)));
 }
 
-function optionsOf(current: () => ReadingChart, width: number): uPlot.Options {
+type Bands = ChartGaps["gaps"];
+
+/** Shades the periods in which the hub lacks readings. */
+function drawBands(plot: uPlot, bands: Bands): void {
+  const { left, top, width, height } = plot.bbox;
+  const { ctx } = plot;
+  ctx.save();
+  ctx.fillStyle = BAND_COLOUR;
+  for (const { from, to } of bands) {
+    const start = Math.max(left, plot.valToPos(from, "x", true));
+    const end = Math.min(left + width, plot.valToPos(to, "x", true));
+    if (start <= end)
+      ctx.fillRect(start, top, Math.max(end - start, MIN_BAND_WIDTH * devicePixelRatio), height);
+  }
+  ctx.restore();
+}
+
+function optionsOf(current: () => ReadingChart, bands: () => Bands, width: number): uPlot.Options {
   const [colour = ""] = COLOURS;
   const legend =
     (format: (value: number) => string): uPlot.Series.Value =>
@@ -76,6 +95,7 @@ function optionsOf(current: () => ReadingChart, width: number): uPlot.Options {
     height: HEIGHT,
     ms: 1,
     padding: [10, 32, 0, 0],
+    hooks: { drawAxes: [(plot) => drawBands(plot, bands())] },
     cursor: { y: false, drag: { x: false } },
     scales: { x: { range: () => timeRange(current()) }, y: { range: valueRange } },
     axes: [
@@ -104,15 +124,25 @@ function optionsOf(current: () => ReadingChart, width: number): uPlot.Options {
   };
 }
 
-export function ReadingPlot({ chart, label }: { chart: ReadingChart; label: string }): VNode {
+interface PlotProps {
+  readonly chart: ReadingChart;
+  readonly bands: Bands;
+  readonly label: string;
+}
+
+export function ReadingPlot({ chart, bands, label }: PlotProps): VNode {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
-  const latest = useRef(chart);
-  latest.current = chart;
+  const latest = useRef({ chart, bands });
+  latest.current = { chart, bands };
   const width = useWidth(box);
   useEffect(() => {
     if (box.current === null || width === 0) return undefined;
-    const options = optionsOf(() => latest.current, width);
+    const options = optionsOf(
+      () => latest.current.chart,
+      () => latest.current.bands,
+      width,
+    );
     const made = (plot.current = new uPlot(options, withGaps(chart), box.current));
     return () => made.destroy();
   }, [width]);

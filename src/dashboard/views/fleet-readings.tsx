@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import {
   RANGES,
+  type ChartGaps,
   type ReadingChart,
   type ReadingPageRow,
   readingsPrefix,
@@ -15,6 +16,8 @@ import { type Column, TableCard, useTable } from "../components/table.tsx";
 import { count, dateText, duration, plural, sentence, size } from "../format.ts";
 
 type ReadingsView = Paged<ReadingPageRow> & { silent: number; gaps: readonly string[] };
+
+const MAX_LISTED_GAPS = 5;
 
 const localSubject = ({ subject }: ReadingPageRow): string => subject.split(".").slice(2).join(".");
 
@@ -78,6 +81,32 @@ function RangeBar({ name, row, range, setRange }: ChartProps): VNode {
   );
 }
 
+/** The newest gaps. The chart shades all of them. */
+function GapList({
+  bands,
+  failure,
+}: {
+  bands: ChartGaps["gaps"];
+  failure: string | undefined;
+}): VNode {
+  const more = bands.length - MAX_LISTED_GAPS;
+  return (
+    <div class="gap-list">
+      {failure !== undefined && (
+        <small>{sentence(`The device's gaps are unknown: ${failure}`)}</small>
+      )}
+      {bands.slice(-MAX_LISTED_GAPS).map(({ from, to, text }) => (
+        <State key={`${from} ${text}`} level="warning">
+          {`Gap in this device's readings from ${dateText(from)} to ${dateText(to)}: ${text}`}
+        </State>
+      ))}
+      {more > 0 && (
+        <small>{`"frond fleet audit" also lists the ${count(more)} earlier gaps.`}</small>
+      )}
+    </div>
+  );
+}
+
 function ChartCard(props: ChartProps): VNode {
   const { name, row, range } = props;
   const [field, setField] = useState("");
@@ -90,6 +119,8 @@ function ChartCard(props: ChartProps): VNode {
   // The answer for the previous range stays until the next has arrived.
   const data =
     last && last.now - (last.since ?? last.now) === (RANGES.get(range) ?? 0) ? last : null;
+  const audit = usePolled<ChartGaps>("gaps", { name, range });
+  const bands = audit.data?.gaps ?? [];
   const { silent, age } = data?.row ?? row;
   const { fields = [], gaps = [] } = data ?? {};
   return (
@@ -114,7 +145,10 @@ function ChartCard(props: ChartProps): VNode {
       </div>
       <RangeBar {...props} />
       {data === null && failure === null && <div class="empty">Loading…</div>}
-      {data && data.values.length > 0 && <ReadingPlot chart={data} label={summaryOf(data)} />}
+      {data && data.values.length > 0 && (
+        <ReadingPlot chart={data} bands={bands} label={summaryOf(data)} />
+      )}
+      <GapList bands={bands} failure={audit.failure?.text} />
       <small>{[...(failure ? [failure.text] : []), ...gaps].map(sentence).join(" ")}</small>
     </section>
   );

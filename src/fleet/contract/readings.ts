@@ -79,3 +79,8 @@ export interface ReadingChart {
   /** What the chart leaves out, in sentences. */
   readonly gaps: readonly string[];
 }
+
+/** The periods in which the hub lacks readings of a device, on any subject. */
+export interface ChartGaps {
+  readonly gaps: readonly { readonly from: number; readonly to: number; readonly text: string }[];
+}

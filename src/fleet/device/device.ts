@@ -1,6 +1,7 @@
 /** One device of a fleet: connects its queue to the hub and to the local subscribers. */
 import type { ClosedState, Link, Millis, Timer } from "../../core/index.ts";
 import type { Completion, Disk } from "../../storage/index.ts";
+import { Audits } from "../audit/audits.ts";
 import type { DeviceProblem } from "../contract/status.ts";
 import type { Delivery } from "./delivery.ts";
 import { Dispatcher } from "./dispatcher.ts";
@@ -38,6 +39,7 @@ export class Device implements HubLinkOwner {
   readonly host: DeviceHost;
   readonly queue: CommandQueue;
   readonly sizes: SizeLimit;
+  readonly audits: Audits;
   readonly grace = new OutageGrace();
   hub: HubLink | null = null;
   readonly #held: HeldDelivery;
@@ -72,10 +74,14 @@ export class Device implements HubLinkOwner {
     this.sizes = new SizeLimit(host);
     this.#held = new HeldDelivery(queue, host.now());
     this.#dispatcher = new Dispatcher(host, queue);
+    this.audits = new Audits(this);
+    this.#dispatcher.isOfServer = (command) => this.#serverOf(command) !== null;
     this.#problems = new Problems(host, queue, this.#dispatcher);
     const reports = {
       name: host.name,
+      state: queue.state,
       status: () => host.status(),
+      history: (asked: number, isFull: boolean) => host.readings()?.history(asked, isFull) ?? "",
       send: (text: string, isRetry: boolean) => this.#sendStatus(text, isRetry),
     };
     this.#reporter = new Reporter(
@@ -135,13 +141,23 @@ export class Device implements HubLinkOwner {
   serve(requests: ServerRequests | null): void {
     this.#serverRequests?.close();
     this.#serverRequests = requests;
-    this.#dispatcher.isOfServer = (command) => requests?.takes(command) === true;
   }
 
   /** Sends a status outside the budget: now, or else on the next link. */
   report(): void {
     this.#reporter.request();
     if (this.hub !== null) this.#reporter.check(this.host.now());
+  }
+
+  /** `asked` is the spool's last sequence at the question. */
+  answerAudit(asked: number): void {
+    if (this.hub !== null) this.#reporter.sendNow(this.host.now(), asked);
+  }
+
+  otherStoreSeen(when: "first" | "since"): void {
+    if (this.queue.isStandIn) return;
+    this.host.readings()?.doubt(when === "first" ? Infinity : this.queue.clock.downtime);
+    this.#reporter.historyChanged();
   }
 
   connect(link: Link): void {
@@ -192,8 +208,7 @@ export class Device implements HubLinkOwner {
     )
       this.#reporter.sendNow(this.host.now());
     if (command !== null && queue.screen(command) !== "removed") {
-      if (this.#serverRequests?.takes(command)) this.#serverRequests.add(command);
-      else this.#dispatcher.add(command);
+      (this.#serverOf(command) ?? this.#dispatcher).add(command);
       this.#deadlines.info = this.#deadlines.nextInfo;
       if (command.ttl > 0 || queue.clock.needsRecheck() || !this.#dispatcher.hasHandler(command))
         this.#askForTime();
@@ -232,6 +247,7 @@ export class Device implements HubLinkOwner {
     const { port } = this.host;
     this.#dispatcher.isPaused = true;
     this.#serverRequests?.close();
+    this.audits.close();
     this.#timer.cancel();
     this.hub?.stopListening();
     const timer = port.timer(() => {
@@ -246,6 +262,12 @@ export class Device implements HubLinkOwner {
     this.#stop = { deadline: this.host.now() + STOP_TIMEOUT, timer };
     timer.set(this.#stop.deadline);
     port.requestFlush();
+  }
+
+  /** The part of the server that answers this request itself, if any. */
+  #serverOf(command: Command): Pick<ServerRequests, "add"> | null {
+    if (this.audits.takes(command)) return this.audits;
+    return this.#serverRequests?.takes(command) === true ? this.#serverRequests : null;
   }
 
   #run(): void {
@@ -268,6 +290,7 @@ export class Device implements HubLinkOwner {
       this.host.expectHubTime(false);
     this.#askForTime();
     this.#dispatcher.check(now);
+    this.audits.check();
     this.#serverRequests?.check();
     hub?.results.check(now, hub.consumerHealth(now));
     queue.postponements.check();

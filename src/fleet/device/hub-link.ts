@@ -29,6 +29,7 @@ import {
   inboxPrefix,
   statusSubject,
 } from "../contract/names.ts";
+import { AUDIT_TOKEN } from "../contract/repair.ts";
 import { answerInbox } from "./answers.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
@@ -74,6 +75,9 @@ export interface HubLinkOwner {
   setHubTime(hubTime: number, maxAge: Millis | null): void;
   hubTimeMeasured(hubTime: HubTime): void;
   statusStored(): void;
+  /** See `noteReceipt`. */
+  otherStoreSeen(when: "first" | "since"): void;
+  readonly audits: { asked(): void };
 }
 
 /** A delivery that the consumer must not repeat before `until`. */
@@ -355,15 +359,17 @@ export class HubLink implements Intake {
 
   #answered(token: string, { header, payload }: Content): void {
     const owner = this.#owner;
+    if (token === AUDIT_TOKEN) return owner.audits.asked();
     const stored = Date.parse(getHeader(header, "Nats-Time-Stamp") ?? "");
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       this.lastReceipt = receiptId(header);
       owner.statusStored();
       owner.sizes.passed(this.#statusSize);
       this.#statusSize = 0;
-      noteReceipt(owner.queue.state, header, stored);
+      const other = noteReceipt(owner.queue.state, header, stored);
       const measured = this.#receipts.received(stored, Number(getHeader(header, "Nats-Msg-Size")));
       if (measured !== null) owner.hubTimeMeasured(measured);
+      if (other !== null) owner.otherStoreSeen(other);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }

@@ -32,15 +32,20 @@ export function noteRewind(state: State, { consumerSeq, seq, time }: Delivery): 
   if (consumerSeq <= state.consumer_seq && !isLast) state.rewound_at = state.last_time;
 }
 
-/** A receipt names the sequence of the device's previous status, which another store may have sent. */
-export function noteReceipt(state: State, header: string, time: number): void {
+/**
+ * A receipt names the sequence of the device's previous status, which another store may have sent.
+ * The result says whether it has: before this store's `first` status, or `since` its last one.
+ */
+export function noteReceipt(state: State, header: string, time: number): "first" | "since" | null {
   const [seq = 0, previous = 0] = ["Nats-Sequence", "Nats-Last-Sequence"].map(
     (name) => Number(getHeader(header, name)) || 0,
   );
-  if (seq === 0) return;
-  const knowsOwnStatuses = state.status_seq > 0 && state.unconfirmed_statuses <= 1;
-  if (knowsOwnStatuses && previous > state.status_seq) state.other_store_at = time;
+  if (seq === 0) return null;
+  const isOther = state.unconfirmed_statuses <= 1 && previous > state.status_seq;
+  const when = state.status_seq === 0 ? "first" : "since";
+  if (isOther && when === "since") state.other_store_at = time;
   [state.status_seq, state.unconfirmed_statuses] = [seq, 0];
+  return isOther ? when : null;
 }
 
 /** When the device last missed commands that another store has taken, by the hub's clock, or 0. */

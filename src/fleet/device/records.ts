@@ -73,6 +73,8 @@ const STATE_JSON = json.record("state", {
   discarded_unfinished: int,
   /** The bytes of the status budget that are used up. */
   status_debt: int,
+  /** The losses and problems of the last status that the hub has stored. */
+  reported: json.string,
 });
 
 export type State = json.ValueOf<typeof STATE_JSON>;

@@ -1,6 +1,6 @@
 /** Decides when a device publishes its status: at link-up, on an important change, while its clock differs from the hub's, and hourly. */
 import { type Millis, utf8Bytes } from "../../core/index.ts";
-import type { Status } from "../contract/status.ts";
+import { MAX_STATUS_BYTES, type Status } from "../contract/status.ts";
 
 const HOUR: Millis = 3_600_000;
 /** No 24 hours cost more than the sum of these two, which stays below 30 KB. */
@@ -8,10 +8,14 @@ const BURST_BYTES = 7000;
 const BYTES_PER_DAY = 22_000;
 /** A flapping link leaves this much of the burst for a change. */
 const RESERVE_BYTES = 2500;
+/** This many statuses a day may ignore the budget and the pause, if each is the first with a loss or problem. */
+const MAX_ALARMS = 4;
 /** The hub's receipt, the control lines, and the headers of TLS, TCP and IP. */
 const OVERHEAD_BYTES = 520;
 /** Each change and each retry doubles the pause before the next, until an hour passes without one. */
 const MIN_PAUSE: Millis = 1000;
+/** Room for the blanks that tell statuses apart. */
+const MAX_PADDING = 64;
 const RECEIPT_TIMEOUT: Millis = 30_000;
 /** Messages that are younger than this, in seconds, are on their way and are no backlog. */
 const BACKLOG_AGE = 10;
@@ -22,7 +26,11 @@ const CLOCK_PAUSES: readonly Millis[] = [20_000, 70_000, 240_000, 900_000];
 
 export interface ReporterOwner {
   readonly name: string;
+  /** `reported` outlives a restart. */
+  readonly state: { reported: string };
   status(): Status;
+  /** It may read the disk, so it is added only to a status that is due. */
+  history(asked: number, isFull: boolean): string;
   /** Returns whether a receipt is to be expected. `isRetry`: the last status got none. */
   send(text: string, isRetry: boolean): boolean;
 }
@@ -39,6 +47,9 @@ export class Reporter {
   #awaitsReceipt = false;
   #isRequested = false;
   #pause = MIN_PAUSE;
+  #hasNewHistory = false;
+  /** When the last statuses ignored the budget or the pause. */
+  #alarms: Millis[] = [];
   /** The hub's time minus the device's date, and the `CLOCK_PAUSES` that are left for that difference. */
   #clockLead: Millis = 0;
   #clockPauses: Millis[] = [];
@@ -60,6 +71,11 @@ export class Reporter {
 
   stored(): void {
     this.#awaitsReceipt = false;
+    if (this.#sent !== null) this.#owner.state.reported = alarmsOf(this.#sent).join(" ");
+  }
+
+  historyChanged(): void {
+    this.#hasNewHistory = true;
   }
 
   /** The wrong clock may be the hub's, and only another receipt can show its correction. */
@@ -76,14 +92,14 @@ export class Reporter {
     this.#isRequested = true;
   }
 
-  /** Sends a status outside the budget, because a command needs it or its receipt. */
-  sendNow(now: Millis): void {
-    this.#isRequested = false;
+  /** Sends a status outside the budget, because a command needs it or its receipt, or an audit has `asked`. */
+  sendNow(now: Millis, asked = -1): void {
+    this.#isRequested = this.#hasNewHistory = false;
     const status = { ...this.#owner.status() };
     // A command that has just arrived is no backlog, whose end would need another status.
     if (status.commands?.msgs === 1 && this.#sent?.commands === undefined) delete status.commands;
     [this.#debt, this.#sentAt, this.#sent, this.#isLinkNew] = [this.debt(now), now, status, false];
-    this.#awaitsReceipt = this.#owner.send(JSON.stringify(status), false);
+    this.#awaitsReceipt = this.#owner.send(this.#textOf(status, asked), false);
   }
 
   /** Call it every few seconds while the link is up. */
@@ -92,16 +108,22 @@ export class Reporter {
     const silence = now - this.#sentAt;
     const mayRepeat = silence >= this.#pause;
     const needsTime = silence >= (this.#clockPauses[0] ?? Infinity);
-    if (!mayRepeat && !this.#isLinkNew && !needsTime) return;
     const status = this.#owner.status();
+    const isAlarm = this.#isAlarm(status, now);
+    if (!mayRepeat && !this.#isLinkNew && !needsTime && !isAlarm) return;
     const hasChanged = this.#sent === null ? hasNews(status) : differs(this.#sent, status);
     const isLost = this.#awaitsReceipt && mayRepeat && silence >= RECEIPT_TIMEOUT;
-    const isImportant = (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
+    const isImportant =
+      isAlarm || (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
     if (!isImportant && !isLost && !this.#isLinkNew && !needsTime) return;
-    const text = JSON.stringify(status);
+    const text = this.#textOf(status, -1);
     const size = utf8Bytes(text + this.#owner.name.repeat(3)).length;
     const debt = this.debt(now) + size + OVERHEAD_BYTES;
-    if (debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES)) return;
+    const isOverdrawn = debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES);
+    if (isOverdrawn && !isAlarm) return;
+    if (isOverdrawn || (isAlarm && !mayRepeat && !this.#isLinkNew))
+      this.#alarms = [...this.#alarms, now].slice(-MAX_ALARMS);
+    this.#hasNewHistory = false;
     if (needsTime) this.#clockPauses.shift();
     if (silence >= HOUR) this.#pause = MIN_PAUSE;
     else if (!this.#isLinkNew && (isImportant || isLost))
@@ -109,6 +131,32 @@ export class Reporter {
     [this.#debt, this.#sentAt, this.#sent, this.#isLinkNew] = [debt, now, status, false];
     this.#awaitsReceipt = this.#owner.send(text, this.#awaitsReceipt);
   }
+
+  /** Whether the hub has yet to learn of a loss or problem. A count that only grows is news once for each link. */
+  #isAlarm(status: Status, now: Millis): boolean {
+    if (now - (this.#alarms.at(-MAX_ALARMS) ?? -Infinity) < 24 * HOUR) return false;
+    if (this.#hasNewHistory) return true;
+    const [lost, ...codes] = alarmsOf(status);
+    const [reported, ...known] =
+      this.#isLinkNew || this.#sent === null
+        ? this.#owner.state.reported.split(" ")
+        : alarmsOf(this.#sent);
+    const hasGrown = this.#isLinkNew && Number(lost) > Number(reported);
+    return hasGrown || codes.some((code) => !known.includes(code));
+  }
+
+  #textOf(status: Status, asked: number): string {
+    const textOf = (isFull: boolean): string =>
+      JSON.stringify({ ...status, history: this.#owner.history(asked, isFull) || undefined });
+    const text = textOf(asked >= 0);
+    return utf8Bytes(text).length < MAX_STATUS_BYTES - MAX_PADDING ? text : textOf(false);
+  }
+}
+
+/** The number of lost messages, their causes, and the codes of the problems. */
+function alarmsOf({ discards = {}, problems = [] }: Status): string[] {
+  const lost = Object.values(discards).reduce((sum, count) => sum + count, 0);
+  return [String(lost), ...Object.keys(discards), ...problems.map(({ code = "" }) => code)];
 }
 
 /** Waiting commands count, because the receipt tells whether they have expired. */

@@ -11,6 +11,7 @@ const SMALL_BYTES = 4096;
 const CUT_PART = 1 / 4;
 /** In the order in which a status gives them up. */
 const OPTIONAL = [
+  "history",
   "problem",
   "last_error_age",
   "last_error",

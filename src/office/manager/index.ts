@@ -1,4 +1,11 @@
 /** `frond/fleet`: manages the devices of a fleet that lives in a hub's streams. */
+export type {
+  AuditGap,
+  AuditRow,
+  GapCause,
+  UnknownCause,
+  UnknownPeriod,
+} from "../../fleet/contract/audit.ts";
 export type { Problem, ProblemCode } from "../../fleet/contract/problems.ts";
 export type {
   RequestRow,
@@ -8,6 +15,7 @@ export type {
 } from "../../fleet/contract/rows.ts";
 export { credsAuthenticator, nkeyAuthenticator } from "../../platform/clients/authenticators.ts";
 export type { FleetManagerOptions } from "./api.ts";
+export type { AuditOptions } from "./audit/audit.ts";
 export { FleetError, type FleetErrorCode } from "./errors.ts";
 export type { InitOptions, InitReport, StreamReport } from "./init.ts";
 export { FleetManager } from "./manager.ts";

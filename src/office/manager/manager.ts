@@ -1,8 +1,10 @@
 /** The managing side of a fleet. All of its state is in the hub's streams. */
 import type { NatsConnection } from "@nats-io/transport-node";
+import type { AuditRow } from "../../fleet/contract/audit.ts";
 import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
 import type { RequestRow, StreamFleet } from "../../fleet/contract/rows.ts";
 import { ApiError, type FleetManagerOptions, JetStreamApi } from "./api.ts";
+import { audit, type AuditOptions } from "./audit/audit.ts";
 import { cannot } from "./errors.ts";
 import { initFleet, type InitOptions, type InitReport } from "./init.ts";
 import { readFleet } from "./list.ts";
@@ -84,6 +86,11 @@ export class FleetManager {
   /** Withdraws a request where the hub has not sent it, and resolves with all states. */
   cancel(id: string): Promise<RequestRow[]> {
     return cancelRequest(this.api, id);
+  }
+
+  /** Finds the readings of a period that the hub lacks. With `repair`, it asks the devices for them. */
+  audit(options: AuditOptions): Promise<AuditRow[]> {
+    return audit(this.api, options);
   }
 
   /** Deletes the commands that devices have taken. */

@@ -39,8 +39,12 @@ export interface FleetAccount {
   otherDeviceAccounts(): string[];
   /** The login of a user with all rights, which is created if it is missing. */
   ensureUser(name: string): Promise<string>;
-  /** The same for a user with these permissions. Throws if the user exists, and has neither them nor the `earlier` ones. */
-  ensureLimitedUser(name: string, permissions: Permissions, earlier: Permissions): Promise<string>;
+  /** The same for a user with these permissions. A user with `earlier` ones gets them too. Throws if the user has any others. */
+  ensureLimitedUser(
+    name: string,
+    permissions: Permissions,
+    earlier: readonly Permissions[],
+  ): Promise<string>;
   /** Whether the login is readable and not revoked. */
   admits(login: string): boolean;
   /** Throws for a name that a device cannot have. */

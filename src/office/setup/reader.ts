@@ -4,6 +4,8 @@ import { printable } from "../../core/index.ts";
 import { makeFoldersDurably, syncDirectory } from "../../platform/files/durable-folders.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
 import { READINGS_STREAM } from "../../fleet/contract/readings.ts";
+import { auditSubject } from "../../fleet/contract/repair.ts";
+import { auditConsumers } from "../manager/audit/read-ids.ts";
 import { ACCOUNT_PING } from "../manager/health/servers.ts";
 import { type Archive, type Manifest, READER_CREDS, READER_URLS, writeArchive } from "./archive.ts";
 import { SetupError } from "./errors.ts";
@@ -25,7 +27,7 @@ const inboxOf = (name: string): string => `_INBOX.${name}`;
  * A reader gets no message of the commands or results, which can hold a configuration or a log. It may
  * subscribe only to its inbox, because a confining hub accepts those subjects for replies and deliveries.
  */
-function readerPermissions(name: string, hasFronts: boolean): Permissions {
+function readerPermissions(name: string, hasFronts: boolean, mayAudit = true): Permissions {
   const own = `${READINGS_STREAM}.${name}`;
   const calls = [
     "INFO",
@@ -49,11 +51,17 @@ function readerPermissions(name: string, hasFronts: boolean): Permissions {
   const acks = ["ACK", "FC"].flatMap((verb) =>
     ["", "hub.*.", "_.*."].map((domain) => `$JS.${verb}.${domain}${own}.>`),
   );
+  const audits = auditConsumers(name).flatMap((consumer) =>
+    ["CREATE", "DELETE", "MSG.NEXT"].map(
+      (verb) => `$JS.API.CONSUMER.${verb}.${READINGS_STREAM}.${consumer}`,
+    ),
+  );
   return {
     publish: [
       ...calls.map((call) => `$JS.API.${call}`),
       ...acks,
       ...(hasFronts ? [ACCOUNT_PING] : []),
+      ...(mayAudit ? [...audits, auditSubject("*")] : []),
     ],
     subscribe: [`${inboxOf(name)}.>`],
   };
@@ -88,7 +96,12 @@ export function issueReader(
     let key: ReaderReport["key"] = account.hasUser(name) ? "kept" : "created";
     if (key === "created") await checkNoKeyIsLost(path, account, READER_CREDS);
     const permissions = readerPermissions(name, record.fronts !== undefined);
-    let login = await account.ensureLimitedUser(name, permissions, readerPermissions(name, false));
+    // The reader may be older than the fleet's fronts, or than audits.
+    const earlier = [
+      readerPermissions(name, false),
+      ...[false, true].map((hasFronts) => readerPermissions(name, hasFronts, false)),
+    ];
+    let login = await account.ensureLimitedUser(name, permissions, earlier);
     if (!account.admits(login)) {
       if (replaceKeys === null) {
         rmSync(path, { force: true });

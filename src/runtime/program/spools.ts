@@ -7,6 +7,8 @@ import { Timer } from "../timer.ts";
 import type { EventSpool } from "./events.ts";
 
 const DRAIN_POLL_INTERVAL = 25;
+/** The times of a burst may run ahead of the clock. */
+const CLOCK_LEAD = 1000;
 
 export interface DrainOptions {
   /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
@@ -21,6 +23,11 @@ export interface ProgramSpool extends EventSpool, SpoolState {
   peek(options?: { readonly count?: number; readonly subject?: string }): SpooledMessage[];
   /** Removes all messages, or those on `subject`, and returns their number. */
   purge(options?: { readonly subject?: string }): number;
+  /**
+   * Adds the messages of a period to the backlog again, as far as `keepDelivered` has kept them. It
+   * resolves with their number once all have found room. `until` is exclusive.
+   */
+  resend(options: { readonly since: Date; readonly until?: Date | undefined }): Promise<number>;
 }
 
 /** @internal */
@@ -42,6 +49,19 @@ export function programSpools(server: { readonly spools: SpoolSlot }): ProgramSp
       ...state,
       peek: ({ count = 10, subject = ">" } = {}) => spool.queue.peek(count, checked(subject)),
       purge: ({ subject = ">" } = {}) => spool.purge(checked(subject)),
+      resend: ({ since, until = new Date(Math.abs(spool.queue.date) + CLOCK_LEAD) }) =>
+        new Promise((resolve, reject) => {
+          checked(">");
+          if (!(since instanceof Date && until instanceof Date && since < until))
+            throw new StartError("BAD_OPTIONS", "resend needs the dates since and until, in order");
+          if (spool.queue.kept.time === 0) {
+            const needs = "keep_delivered, and its messages in files";
+            throw new StartError("BAD_OPTIONS", `to resend, the spool for ${peer} needs ${needs}`);
+          }
+          spool.resend({ since: since.getTime(), until: until.getTime() }, (error, count) =>
+            error === null ? resolve(count) : reject(error),
+          );
+        }),
     };
   });
 }

@@ -31,7 +31,14 @@ import {
   UNKNOWN_AGE_MARK,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { type BatchPlace, hasAt, numberAt, putSequence, type Reply } from "../../spool/index.ts";
+import {
+  type BatchPlace,
+  hasAt,
+  numberAt,
+  putSequence,
+  type Reply,
+  withPrefix,
+} from "../../spool/index.ts";
 
 const [DOT, ZERO, LOWER_R, TILDE] = [46, 48, 114, 126];
 /** A letter, the marks, a sequence, and a dot or the tokens of a batch. */
@@ -113,8 +120,9 @@ export class Inbox {
     }: Pick<LeafState, "receiveFilter"> & { readonly hasDirectAcks?: boolean },
     random: () => number,
     now: Millis = 0,
+    idPrefix = "",
   ): Inbox | null {
-    const token = newToken(random, now);
+    const token = withPrefix(idPrefix, newToken(random, now));
     const allowed = (receiveFilter?.rules.allow ?? []).filter((rule) =>
       /^_INBOX[^*>~ \t]*\.>$/.test(rule),
     );

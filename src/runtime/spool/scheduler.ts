@@ -21,7 +21,7 @@ export class SpoolScheduler {
   /** The spools with writes that were not committed at their last run. */
   readonly #uncommitted = new Set<LinkSpool>();
   /**
-   * The spools with messages, in the order of their next upkeep. Those of remotes also watch their
+   * The spools with waiting or kept messages, in the order of their next upkeep. Those of remotes also watch their
    * link at each tick, so they must not wait for thousands of devices.
    */
   readonly #waiting = { remote: new Set<LinkSpool>(), leaf: new Set<LinkSpool>() };
@@ -74,9 +74,9 @@ export class SpoolScheduler {
     if (queue.isUnused || linked.isSafe(null, queue.log.lastSeq)) this.#uncommitted.delete(linked);
     else this.#uncommitted.add(linked);
     const waiting = this.#waiting[linked.wanted.owner.kind];
-    if (queue.count === 0) waiting.delete(linked);
-    else waiting.add(linked);
-    if (queue.count > 0 && !this.#isTicking) this.#startTicking();
+    if (spool.needsUpkeep) waiting.add(linked);
+    else waiting.delete(linked);
+    if (spool.needsUpkeep && !this.#isTicking) this.#startTicking();
     // No event says that a link's output has left and made room, so the spool checks again.
     const { link } = linked;
     if (queue.count === 0 || !link?.paced?.waiting(link)) this.#due.delete(linked);

@@ -67,9 +67,10 @@ export interface LinkOwner {
 }
 
 /** Null if the link may receive no acknowledgements. */
-export function newInbox(leaf: LeafState, { server, host }: LinkOwner): Inbox | null {
+export function newInbox(leaf: LeafState, { server, host, spool }: LinkOwner): Inbox | null {
   const hasRoom = server.engine.options.maxPayload >= MIN_PAYLOAD_FOR_ACKS;
-  return hasRoom ? Inbox.of(leaf, () => host.random(), host.now()) : null;
+  const { idPrefix } = spool.queue.history;
+  return hasRoom ? Inbox.of(leaf, () => host.random(), host.now(), idPrefix) : null;
 }
 
 /** Whether a stream at the other end should, or may, acknowledge the spool's messages. */

@@ -28,6 +28,7 @@ import type { Remote } from "../../runtime/remotes/remote.ts";
 import { isOwnAddress } from "./files.ts";
 import { HandlerScope } from "./handler-scope.ts";
 import { commandRows } from "./command-rows.ts";
+import { readingsOf } from "./readings.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";
 
@@ -218,6 +219,10 @@ export class FleetDevice {
       hubTimeMeasured({ time, roundTrip }) {
         linked()?.spool.times?.clock.told(time, roundTrip);
         linked()?.wake();
+      },
+      readings() {
+        const spool = linked();
+        return spool === undefined ? null : readingsOf(spool);
       },
       status: () => ({
         ...deviceStatus(server, this.remote, this.#device, this.#expiries),

@@ -368,7 +368,7 @@ export class SendBuffer {
   }
 
   #delivered(from: number, to: number): void {
-    this.spool.queue.removeRange(from, to);
+    this.spool.queue.delivered(from, to);
     this.spool.delivered();
     const { testedHolds } = this.flights;
     if (testedHolds.size === 0) return;

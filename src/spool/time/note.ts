@@ -1,5 +1,6 @@
 /** The note in which a spool with `timestamp` saves its clock. docs/internals/formats.md describes it. */
 import type { Log } from "../../storage/index.ts";
+import { keptFloor } from "../history/kept.ts";
 import { Spans, UNSTAMPED } from "./spans.ts";
 
 export const TIMES_NOTE = "times";
@@ -28,7 +29,9 @@ export function readTimes(log: Log): SavedTimes {
 
 export function writeTimes(log: Log, times: SavedTimes): void {
   const { phase, passed, boot, isWrong, clockFrom, spans } = times;
-  spans.compact((from) => log.index.next(from));
+  const floor = keptFloor(log);
+  // A kept message must have the same time when it is sent again.
+  spans.compact((from) => Math.min(log.index.next(from) || Infinity, Math.max(from, floor + 1)));
   const numbers = [VERSION, phase, passed, boot, Number(isWrong), clockFrom, ...spans.toNumbers()];
   log.setNote(TIMES_NOTE, numbers.map(Math.round).join(" "));
 }

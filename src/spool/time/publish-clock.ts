@@ -12,6 +12,7 @@
 import { formatDuration, type Millis } from "../../core/index.ts";
 import { EARLIEST_DATE, type Log } from "../../storage/index.ts";
 import type { SpoolRecord } from "../record.ts";
+import { keptFloor } from "../history/kept.ts";
 import { readTimes, writeTimes } from "./note.ts";
 import { SentSet } from "./sent-set.ts";
 import { type Micros, type Range, type Span, type Spans, timeIn, UNCERTAIN } from "./spans.ts";
@@ -36,6 +37,8 @@ export interface ClockHost {
   uptime(): Millis;
   random(): number;
   warn(text: string): void;
+  /** The true time is known, and the times of this run have changed by so much. */
+  corrected(change: Millis): void;
 }
 
 export class PublishClock {
@@ -100,6 +103,12 @@ export class PublishClock {
     const error = this.#error;
     if (error === 0 || !this.#hasHubTime) return "";
     return `${formatDuration(Math.round(Math.abs(error) / 1000) * 1000)} ${error > 0 ? "behind" : "ahead"}`;
+  }
+
+  /** The present date with all corrections. It is negative if it is uncertain. */
+  get date(): number {
+    const date = this.#host.now() + this.#dateLead + this.#error;
+    return this.#isInDoubt ? -date : date;
   }
 
   /** Reads the system clock. Call it before messages are stored or sent. */
@@ -211,6 +220,7 @@ export class PublishClock {
   /** The true time is now known, and is so much later than this clock's. */
   #correct(change: Millis): void {
     const spans = this.#spans;
+    this.#closeDelivered();
     if (Math.abs(change) >= MIN_ERROR) {
       this.#mark([this.#clockFrom, this.#runFrom - 1]);
       this.#clockFrom = this.#runFrom;
@@ -228,6 +238,15 @@ export class PublishClock {
     if (range !== null && end > this.#startedAt + MIN_ERROR) this.#mark(range);
     this.#isInDoubt = false;
     this.#isConfirmed = true;
+    this.#host.corrected(Math.abs(change) >= MIN_ERROR ? change : 0);
+  }
+
+  /** No correction applies to the messages that are kept after their delivery. */
+  #closeDelivered(): void {
+    const log = this.#log;
+    const last = (log.index.next(0) || log.lastSeq + 1) - 1;
+    if (keptFloor(log) < last)
+      for (const span of this.#spans.within([0, last])) span.isOpen = false;
   }
 
   #mark(range: Range): void {
@@ -236,6 +255,7 @@ export class PublishClock {
 
   /** The sync also puts the note in front of the records that depend on it. */
   #save(): void {
+    this.#closeDelivered();
     writeTimes(this.#log, {
       phase: this.#phase,
       passed: this.#isInDoubt ? this.#previous.end : this.#date + this.#error,

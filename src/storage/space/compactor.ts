@@ -40,13 +40,15 @@ export interface Compacted {
 export class Compactor {
   /** Compaction is running on a disk that is nearly full. */
   isUrgent = false;
+  isRunning = false;
   readonly #state: LogState;
   readonly #queue: WriteQueue;
   readonly #log: Compacted;
   /** Files that have left the index and are still to be deleted, in this order. */
   readonly #obsolete: string[] = [];
   #waiters: (() => void)[] | null = null;
-  #isRunning = false;
+  /** Those of them that a `Retention` may take instead. */
+  readonly #offered = new Map<string, Segment>();
   #whenStopped: (() => void) | null = null;
   #lastError = "";
 
@@ -60,10 +62,10 @@ export class Compactor {
   start(): void {
     if (this.#whenStopped !== null) return;
     this.#measureRoom();
-    if (this.#isRunning) return;
-    this.#isRunning = true;
+    if (this.isRunning) return;
+    this.isRunning = true;
     runSteps(this.#state.host, this.#run(), (error) => {
-      this.#isRunning = false;
+      this.isRunning = false;
       this.#setUrgent(false);
       if (this.#whenStopped !== null) return this.#whenStopped();
       if (error !== null && error.message !== this.#lastError && this.#queue.failure === null) {
@@ -76,7 +78,7 @@ export class Compactor {
 
   stop(stopped: () => void): void {
     this.#whenStopped = stopped;
-    if (!this.#isRunning) stopped();
+    if (!this.isRunning) stopped();
   }
 
   /** Calls back when `isUrgent` is cleared. It must be set. */
@@ -99,6 +101,7 @@ export class Compactor {
   *#run(): Steps {
     while (this.#whenStopped === null) {
       const { failure } = this.#queue;
+      if (failure === null && this.#state.retention?.isRead === true) return;
       if (failure === null) yield* this.#dropUnused();
       else if (this.#state.options.isQueue === true) yield* this.#dropFromFailingQueue();
       else if (failure.code === "full") yield* this.#dropFromFullDisk();
@@ -177,6 +180,8 @@ export class Compactor {
     for (const segment of unused) {
       segments.splice(segments.indexOf(segment), 1);
       this.#discardFile(segment);
+      if (this.#queue.failure === null) this.#offered.set(segment.path, segment);
+      else this.#state.retention?.destroyed(segment.last);
     }
   }
 
@@ -187,10 +192,16 @@ export class Compactor {
 
   /** Each deletion is synced, because the next file may hold the removals of this one's records. */
   *#deleteObsolete(): Steps {
-    const { disk, options } = this.#state;
+    const { disk, options, retention } = this.#state;
     while (this.#obsolete.length > 0) {
       this.#checkRunning();
-      yield (done) => disk.remove(this.#obsolete[0] as string, done);
+      const path = this.#obsolete[0] as string;
+      const offered = this.#offered.get(path);
+      this.#offered.delete(path);
+      if (offered === undefined || retention?.take(offered) !== true) {
+        if (offered !== undefined) retention?.destroyed(offered.last);
+        yield (done) => disk.remove(path, done);
+      }
       yield (done) => disk.syncFolder(options.folder, done);
       this.#obsolete.shift();
     }
@@ -202,7 +213,9 @@ export class Compactor {
     const room = this.isUrgent ? this.#state.disk.freeBytes() : Infinity;
     const limit = Math.min(this.#state.maxLiveBytes(), room / 2);
     const ratio = this.isUrgent ? MAX_GARBAGE_WHEN_URGENT : MAX_GARBAGE;
+    const isHeld = (segment: Segment): boolean => this.#state.retention?.holds(segment) === true;
     const isWasteful = (segment: Segment): boolean => {
+      if (!segment.isStale && isHeld(segment)) return false;
       // The head of a queue or of a log with limits will be deleted whole, without copying.
       const isHead = segment === sealed[0] && segment.firstLive === segment.count - segment.live;
       return segment.isStale || (segment.garbageBytes > ratio * segment.liveBytes && !isHead);
@@ -215,7 +228,7 @@ export class Compactor {
     let bytes = (sealed[from] as Segment).liveBytes;
     const joins = (segment: Segment | undefined): boolean => {
       if (segment === undefined || bytes + segment.liveBytes > limit) return false;
-      if (segment.liveBytes > limit / 8 && !isWasteful(segment)) return false;
+      if ((segment.liveBytes > limit / 8 || isHeld(segment)) && !isWasteful(segment)) return false;
       bytes += segment.liveBytes;
       return true;
     };
@@ -251,6 +264,7 @@ export class Compactor {
       for (const source of sources) source.isRewriting = false;
     }
     copy.replaceSources();
+    state.retention?.destroyed((sources.at(-1) as Segment).last);
     yield (done) => disk.syncFolder(state.options.folder, done);
     for (const source of sources.slice(1)) this.#discardFile(source);
   }

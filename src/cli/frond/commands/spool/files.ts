@@ -7,12 +7,16 @@ import { loadServerConfig } from "../../../../platform/files/image-paths.ts";
 import { wantedSpools } from "../../../../runtime/spool/wanted.ts";
 import {
   type FolderEntry,
+  KeptReader,
+  type Period,
   PURGE_FILE,
   readFolders,
   readSnapshot,
+  RESEND_FILE,
+  resendRequestText,
   SpoolQueue,
 } from "../../../../spool/index.ts";
-import { isFolderName, isItemFault, StorageError } from "../../../../storage/index.ts";
+import { isFolderName, isItemFault, runBlocking, StorageError } from "../../../../storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
 import { readUnlocked } from "../../client/stored-data.ts";
 import { CliError } from "../../errors.ts";
@@ -84,10 +88,36 @@ class StoredSpool {
     }
   }
 
-  /** The server looks for the request while the spool has messages, and removes it when done. */
-  async #askServer(subject: string): Promise<number> {
-    const count = this.read().countOf(subject);
+  /** Leaves a request for the server, which need not run. Returns the number of kept messages in the period. */
+  resend(period: Period): number {
+    const count = readUnlocked(this.#directory, (disk) => {
+      const queue = readSnapshot(CLOCKS, disk, this.#folder);
+      if (queue.kept.time === 0)
+        throw new CliError(
+          `the spool for ${this.peer} keeps no delivered messages: it needs keep_delivered`,
+        );
+      const after = queue.waiting?.first ?? Infinity;
+      let found = 0;
+      runBlocking(new KeptReader(queue, disk, { ...period, after }, true).read(() => found++));
+      return found;
+    });
+    const request = join(this.path, RESEND_FILE);
     if (count === 0) return 0;
+    if (existsSync(request))
+      throw new CliError(
+        `an earlier resend has not finished: wait for the server, or delete ${request}`,
+      );
+    const options = { mode: 0o666, keepsOwner: true } as const;
+    writeAtomicallySync(request, resendRequestText(period), options);
+    writeAtomicallySync(join(this.#directory, PURGE_FILE), "", { ...options, syncs: "nothing" });
+    return count;
+  }
+
+  /** The server looks for the request while the spool has waiting or kept messages, and removes it when done. */
+  async #askServer(subject: string): Promise<number> {
+    const queue = this.read();
+    const count = queue.countOf(subject);
+    if (count === 0 && queue.kept.time === 0) return 0;
     const request = join(this.path, PURGE_FILE);
     // A request that outlived a power cut would purge later messages.
     const options = { mode: 0o666, keepsOwner: true, syncs: "nothing" } as const;

@@ -1,9 +1,10 @@
-/** `frond spool ls|peek|purge`: shows and empties spools, whether their server runs or not. */
+/** `frond spool ls|peek|purge|resend`: shows, empties and refills spools, whether their server runs or not. */
 import type { Command } from "commander";
 import { formatDuration, isValidSubject, printable, utf8ToLatin1 } from "../../../../core/index.ts";
+import { lossesJson } from "../../../../monitoring/spools.ts";
 import type { SpooledMessage } from "../../../../spool/index.ts";
 import { CliError } from "../../errors.ts";
-import { countOf } from "../../flags.ts";
+import { countOf, moment } from "../../flags.ts";
 import { bytes, commas, outLine, renderTable, toJson } from "../../text/output.ts";
 import type { FoundSpools, Place } from "./files.ts";
 
@@ -34,6 +35,12 @@ export function addSpool(program: Command): void {
     .option("--subject <subject>", "Only messages on this subject, which may have wildcards")
     .option("-f, --force", "Purge every spool that is found, if there are several")
     .action(purge);
+  verb("resend", "Send the delivered messages of a period again, if keep_delivered has kept them")
+    .requiredOption("--since <time>", "Published since this age or date (UTC)", moment)
+    .option("--until <time>", "Published before this age or date (UTC)", moment)
+    .option("-f, --force", "Resend from every spool that is found, if there are several")
+    .addHelpText("after", "\nExample:\n  frond spool resend -c server.conf --since 2h")
+    .action(resend);
 }
 
 /** The import is dynamic, so that other verbs do not load the storage. */
@@ -52,7 +59,8 @@ async function list(dir: string | undefined, flags: Flags): Promise<void> {
     if (queue === null) return [];
     const { peer, account, path } = spool;
     const size = { msgs: queue.count, bytes: queue.bytes };
-    return { peer, account, ...size, oldest_age: age(queue.oldestAge), path };
+    const losses = lossesJson(queue.history);
+    return { peer, account, ...size, oldest_age: age(queue.oldestAge), losses, path };
   });
   if (flags.json === true) return outLine(toJson(spools));
   if (spools.length === 0) return process.exitCode ? undefined : outLine("No spools found");
@@ -116,5 +124,35 @@ async function purge(dir: string | undefined, flags: Flags & { force?: boolean }
   if (flags.json === true) return outLine(toJson(results));
   for (const { peer, purged } of results) {
     outLine(`Purged ${commas(purged)} messages from the spool for ${printable(peer)}`);
+  }
+}
+
+interface ResendFlags extends Flags {
+  readonly since: Date | number;
+  readonly until?: Date | number;
+  readonly force?: boolean;
+}
+
+async function resend(dir: string | undefined, flags: ResendFlags): Promise<void> {
+  const now = Date.now();
+  const dateOf = (time: Date | number): number =>
+    typeof time === "number" ? now - time : time.getTime();
+  const period = { since: dateOf(flags.since), until: dateOf(flags.until ?? 0) };
+  if (period.since >= period.until) throw new CliError("--since must be before --until");
+  const { spools } = await find(dir, flags);
+  if (spools.length === 0) throw new CliError("no spools found");
+  if (spools.length > 1 && flags.force !== true) {
+    const peers = spools.map(({ peer }) => peer).join("; ");
+    throw new CliError(`found spools for ${peers}: choose one with --peer, or all with --force`);
+  }
+  const results = spools.map((spool) => ({ peer: spool.peer, resent: spool.resend(period) }));
+  if (flags.json === true) return outLine(toJson(results));
+  for (const { peer, resent } of results) {
+    const spool = `The spool for ${printable(peer)}`;
+    outLine(
+      resent === 0
+        ? `${spool} has kept no message of this period`
+        : `${spool} sends ${commas(resent)} messages again, as soon as its server runs`,
+    );
   }
 }

@@ -1,11 +1,15 @@
 /** The table and the chart of `frond fleet serve --readings`. All open pages share what is read. */
 import { counted } from "../../../../../core/index.ts";
+import { type AuditRow, GAP_TEXTS } from "../../../../../fleet/contract/audit.ts";
 import {
+  type ChartGaps,
+  RANGES,
   type ReadingChart,
   type ReadingPageRow,
   readingsPrefix,
 } from "../../../../../fleet/contract/readings.ts";
 import type { JetStreamApi } from "../../../../../office/manager/api.ts";
+import { audit } from "../../../../../office/manager/audit/audit.ts";
 import {
   type IsIgnored,
   type Latest,
@@ -26,13 +30,20 @@ import { silenceNote, silentFirst, timeNote, withRemedy } from "./notes.ts";
 const [MAX_KEPT, MAX_RUNNING, MAX_FIELDS] = [32, 4, 64];
 /** A page that stays open keeps the hub busy for about a twentieth of the time. */
 const REUSE = { factor: 20, max: 60_000 };
+/** An audit reads all of a device's readings in the range. */
+const AUDIT_REUSE = { factor: 20, max: 900_000 };
 /** A sample has about this many points, and is read again when it would gain one. */
 const SAMPLES = 500;
 
 /** Keeps the most recently used results, and limits the reads that run at once. */
 class Cache<T> {
   readonly #kept = new Map<string, Reading<T>>();
+  readonly #reuse: typeof REUSE;
   #running = 0;
+
+  constructor(reuse = REUSE) {
+    this.#reuse = reuse;
+  }
 
   /** `read` gets its own previous result. */
   get(key: string, read: (before: T | undefined) => Promise<T>): Promise<T> {
@@ -50,7 +61,7 @@ class Cache<T> {
       this.#running++;
       result = await read(result).finally(() => this.#running--);
       return result;
-    }, REUSE);
+    }, this.#reuse);
   }
 }
 
@@ -122,7 +133,25 @@ export function readingViews(
   return [
     ["/ui/api/readings", table],
     ["/ui/api/chart", chart],
+    ["/ui/api/gaps", gapsView(api)],
   ];
+}
+
+/** An open page must not cost a device traffic, so this audit uses its last status. Without a range, it covers a day. */
+function gapsView(api: JetStreamApi): View {
+  const audits = new Cache<AuditRow[]>(AUDIT_REUSE);
+  return async (hub, query): Promise<ChartGaps> => {
+    const { name } = namedDevice(await valueOf(hub.fleet), query);
+    const since = rangeOf(query) ?? (RANGES.get("day") as number);
+    const rows = await audits.get(`${name} ${since}`, () =>
+      audit(api, { since, devices: [name] }, false),
+    );
+    const gaps = (rows[0]?.gaps ?? []).map(({ count, from, to, cause }) => {
+      const text = `${counted(count, "reading")} ${GAP_TEXTS[cause]}`;
+      return { from: Date.parse(from), to: Date.parse(to), text };
+    });
+    return { gaps };
+  };
 }
 
 interface Recent {

@@ -8,7 +8,7 @@ import type { FleetAccount, Permissions, Users } from "../../../../../office/set
 import { crypto, type Entry, NscStore } from "../../../client/nsc-store.ts";
 import { CliError } from "../../../errors.ts";
 import { addAccount, changeAccount, DEVICE_ROLE } from "../../auth/account.ts";
-import { scopeOf, signingKeys } from "../../auth/claims.ts";
+import { keyOf, resign, scopeOf, signingKeys } from "../../auth/claims.ts";
 import { type Place, userIssuer } from "../../auth/issuer.ts";
 import { checkLetterCase, credsOf, sortUsers } from "../../auth/many-users.ts";
 import { addOperator, configText } from "../../auth/operator.ts";
@@ -97,7 +97,7 @@ async function ensureLimitedUser(
   place: Place,
   name: string,
   { publish, subscribe }: Permissions,
-  earlier: Permissions,
+  earlier: readonly Permissions[],
 ): Promise<string> {
   const { store, operator, account } = place;
   const names = store.users(operator.name, account.name).map((one) => one.name);
@@ -108,12 +108,15 @@ async function ensureLimitedUser(
   }
   const user = store.user(operator.name, account.name, name);
   const allowed = ["pub", "sub"].map((side) => membersOf(user.token.nats[side])["allow"]);
-  const accepted = [
-    [publish, subscribe],
-    [earlier.publish, earlier.subscribe],
-  ];
-  if (accepted.some((one) => isDeepStrictEqual(allowed, one))) return credsOf(place, user);
-  throw new CliError(`the user ${name} exists with other permissions: choose another name`);
+  if (isDeepStrictEqual(allowed, [publish, subscribe])) return credsOf(place, user);
+  if (!earlier.some((one) => isDeepStrictEqual(allowed, [one.publish, one.subscribe])))
+    throw new CliError(`the user ${name} exists with other permissions: choose another name`);
+  const { token } = user;
+  const pub = { ...membersOf(token.nats["pub"]), allow: publish };
+  // With its old date, a revoked user stays revoked.
+  const jwt = resign(keyOf(store, account, token.issuer), token, { pub }, token.issuedAt);
+  store.saveUser(operator.name, account.name, name, jwt);
+  return credsOf(place, store.user(operator.name, account.name, name));
 }
 
 function usersOf(place: Place, names: readonly string[], role: string): Users {

@@ -1,9 +1,10 @@
 /** Declares the commands for a fleet that lives in a hub's streams. */
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import { target } from "../../../client/connect.ts";
-import { byteSize, countOf, duration } from "../../../flags.ts";
+import { byteSize, countOf, duration, moment } from "../../../flags.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
 import type { AddOptions, InitOptions, PruneOptions } from "../../../../../office/manager/index.ts";
+import type { AuditFlags } from "../readings/audit.ts";
 import type { ReadingsFlags } from "../readings/print.ts";
 import type { RequestFlags, ResultFlags } from "./requests.ts";
 import { ignoreOption } from "../readings/ignore.ts";
@@ -46,6 +47,7 @@ export function addStreamCommands(fleet: Command): void {
   );
   addRequestCommands(fleet);
   addReadings(fleet);
+  addAudit(fleet);
   const serve = fleet
     .command("serve")
     .description("Serve the devices, requests and /metrics of a fleet over HTTP, without a login")
@@ -58,15 +60,18 @@ export function addStreamCommands(fleet: Command): void {
   serve.action(async (flags: ServeFlags) => (await import("./run.ts")).serve(target(serve), flags));
 }
 
-function moment(text: string): Date | number {
-  const [, day] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:|$)/i.exec(text) ?? [];
-  if (day === undefined && /^[\d.]+[a-z]|^0$/i.test(text)) return duration(text);
-  const date = new Date(text === day || /(?:Z|[+-]\d\d:?\d\d)$/i.test(text) ? text : `${text}Z`);
-  // `Date` would turn February 30 into a day of March.
-  if (day !== undefined && !Number.isNaN(date.getTime()) && new Date(day).toJSON()?.startsWith(day))
-    return date;
-  throw new InvalidArgumentError(
-    "expected an age such as 1d, or a date such as 2027-03-01 or 2027-03-01T08:00+01:00",
+function addAudit(fleet: Command): void {
+  const audit = fleet
+    .command("audit")
+    .description("Check that the hub has every reading of a period; exit with 0 if it has")
+    .argument("[names...]", "Devices, or patterns such as 'pump-*' (default: all)")
+    .requiredOption("--since <time>", "Published since this age or date (UTC)", moment)
+    .option("--until <time>", "Published before this age or date (UTC)", moment)
+    .option("--repair", "Ask the devices for the readings that the hub lacks")
+    .option("-j, --json", "Print an array with each device's state and gaps")
+    .addHelpText("after", "\nExample:\n  frond fleet audit --since 7d --repair");
+  audit.action(async (names: string[], flags: AuditFlags) =>
+    (await import("../readings/audit.ts")).audit(target(audit), names, flags),
   );
 }
 

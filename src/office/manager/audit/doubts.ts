@@ -1,0 +1,49 @@
+/** Finds the parts of a period about which a device's history says nothing reliable. */
+import type { UnknownCause } from "../../../fleet/contract/audit.ts";
+import type { Bounds } from "./bounds.ts";
+import type { Finding } from "./judge.ts";
+import type { Group, Seen } from "./seen.ts";
+
+type Doubt = Finding<UnknownCause>;
+
+/** `isFresh`: the device has answered this audit. */
+export async function doubtsOf(seen: Seen, bounds: Bounds, isFresh: boolean): Promise<Doubt[]> {
+  const { origin, entries, runs } = seen.history;
+  const doubts: Doubt[] = [];
+  /** The device's own disk was in use again from this date on. */
+  const nextRun = ({ lastTime }: Group): number =>
+    runs.find(({ date }) => date >= lastTime)?.date ?? Math.max(lastTime, seen.reportedAt);
+  if (origin.first > 1 || seen.hasEarlier) {
+    const to = origin.date > 0 ? origin.date : await bounds.latest(origin.first);
+    doubts.push({ cause: origin.first > 1 ? "no_history" : "other_disk", from: 0, to });
+  }
+  for (const group of seen.forgotten.values())
+    doubts.push({
+      cause: "other_disk",
+      from: await bounds.earliest(group.lowest),
+      to: nextRun(group),
+    });
+  // Two runs have used the same sequences, and the status no longer says which one was continued.
+  const older = [...seen.older.values()].sort((a, b) => a.lowest - b.lowest);
+  for (const [at, group] of older.entries()) {
+    const rival = older[at + 1];
+    if (rival === undefined || rival.lowest > group.highest) continue;
+    const to = Math.max(group.lastTime, rival.lastTime);
+    doubts.push({ cause: "other_disk", from: await bounds.earliest(group.lowest), to });
+  }
+  // The messages of another spool that pass through the device have such IDs too.
+  if (seen.foreign.highest > 0 && !entries.some(({ kind }) => kind === "unchecked")) {
+    const from = runs.findLast(({ date }) => date <= seen.foreign.firstTime)?.date ?? 0;
+    doubts.push({ cause: "other_disk", from: Math.max(0, from), to: nextRun(seen.foreign) });
+  }
+  if (!isFresh)
+    doubts.push({ cause: "no_contact", from: await knownUntil(seen, bounds), to: Infinity });
+  return doubts;
+}
+
+/** After the status, only an unbroken series of readings proves anything. */
+async function knownUntil(seen: Seen, bounds: Bounds): Promise<number> {
+  const { last } = seen.history;
+  const end = (seen.holes(last + 1, seen.highest + 1).next().value?.[0] ?? 0) - 1;
+  return Math.max(seen.reportedAt, end > last ? await bounds.timeOf(end) : 0);
+}
