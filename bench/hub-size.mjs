@@ -12,7 +12,7 @@ import { connect, headers } from "@nats-io/transport-node";
 import { devicePermissions } from "../dist/src/fleet/contract/names.js";
 import { FleetManager } from "../dist/src/office/manager/index.js";
 import { startServer as startDevice } from "../dist/src/server/index.js";
-import { newToken } from "../dist/src/spool/index.js";
+import { newToken } from "../dist/src/core/index.js";
 import { memory as memoryOf } from "./lib/processes.mjs";
 import { freePort, natsSide, startServer } from "./lib/servers.mjs";
 import { plant } from "./rows/fleet-history.mjs";

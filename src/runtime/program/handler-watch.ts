@@ -1,7 +1,7 @@
 /** Tells a feature when the program's handler has finished with a particular message. */
 import type { HandlerWatch } from "../../core/index.ts";
 
-export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
+const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === "function";
 
 /** A query builder runs its query at each call of `then`, so its observers must share one promise. */
