@@ -106,8 +106,6 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
   /** Set at a site. */
   #transit: Transit | null = null;
-  /** Takes the messages of other spools that `subjects` does not cover. */
-  #catchAll: Subscription | null = null;
   #acknowledgements: Acknowledgements | null = null;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
@@ -161,9 +159,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get state(): SpoolState {
-    const isHolding = this.wanted.isOfSite && this.path === "" && !this.isReady;
-    const warning = isHolding && this.#transit?.hasUnsafe ? IN_MEMORY : this.#peer?.warning;
-    return { ...this.spool.state, warning: warning ?? "" };
+    const { state } = this.spool;
+    const isHolding = this.wanted.owner.implicit && this.path === "" && state.msgs > 0;
+    return { ...state, warning: this.#peer?.warning ?? (isHolding ? IN_MEMORY : "") };
   }
 
   get label(): string {
@@ -245,9 +243,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const isOff = wanted.policy.spoolsCopies?.() === false;
     const skipsCopies = (): boolean =>
       isOff || Boolean(remote?.options.fleet && this.spool.queue.log.getNote(NO_COPIES_NOTE));
-    this.#subscriptions = options.subjects.map((text, index) => {
-      const subject = utf8ToLatin1(text);
-      const isCopy = text.startsWith("$MQTT.");
+    this.#transit = wanted.isOfSite ? (this.#transit ?? new Transit(this, this.#account)) : null;
+    this.#subscriptions = this.#subjects.map((subject, position) => {
+      const index = position < options.subjects.length ? position : -1;
+      const isCopy = subject.startsWith("$MQTT.");
       const receive = (source: Link | null, m: Message): number =>
         isCopy && skipsCopies() ? 0 : this.#take(source, m, index);
       return this.host.port.subscribe(this.#account, subject, {
@@ -256,10 +255,6 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
         receive,
       });
     });
-    this.#transit = wanted.isOfSite ? (this.#transit ?? new Transit(this, this.#account)) : null;
-    const receive = (source: Link | null, m: Message): number => this.#take(source, m, -1);
-    const receiver = { takesImports: true, isRelay: true, receive };
-    if (wanted.isOfSite) this.#catchAll = this.host.port.subscribe(this.#account, ALL, receiver);
     this.spool.hub?.configure(this.#subjects);
     this.#announce();
   }
@@ -370,15 +365,14 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** A message that is refused before routing reaches the site's receivers once, when it is sent again. */
   refuses(source: Link, m: Message): boolean {
     const transit = this.#transit;
-    if (transit === null || source.account !== this.#account) return false;
-    if (!this.#isInTransit(source, m)) return false;
-    if (this.#selection.indexOf(source, m) < 0 && !transit.mayBeWanted(m)) return false;
-    return transit.refuses(source, m);
+    if (!transit || source.account !== this.#account || !this.#isInTransit(source, m)) return false;
+    const isTaken = this.#selection.indexOf(source, m) >= 0 || transit.mayBeWanted(m);
+    return isTaken && transit.refuses(source, m);
   }
 
   /** Call it once for each message of another spool that no spool refuses. */
   isRepeat(source: Link, m: Message): boolean {
-    return source.account === this.#account && this.#transit?.isRepeat(m) === true;
+    return source.account === this.#account && this.#transit?.isRepeat(source, m) === true;
   }
 
   incoming(m: Message): Message | null {
@@ -407,6 +401,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return server.fleet?.devices?.nameOf(remote.identity) ?? "";
   }
 
+  /** A site's last subject takes the messages of other spools that the others do not cover, and is not announced. */
   get #subjects(): Latin1[] {
     return [...this.wanted.options.subjects.map(utf8ToLatin1), ...(this.#transit ? [ALL] : [])];
   }
@@ -426,8 +421,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   #take(source: Link | null, m: Message, index: number): number {
-    // Of overlapping subjects, only the first stores the message.
     const transit = this.#isInTransit(source, m) ? this.#transit : null;
+    // Of overlapping subjects, only the first stores the message.
     if ((index < 0 && transit === null) || this.#selection.indexOf(source, m) !== index) return 0;
     if (index < 0 ? !transit?.mayBeWanted(m) : this.#selection.deniesRenamed(m)) return 0;
     const to = this.#peer?.link ?? this.#absentLink;
@@ -484,17 +479,15 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const { interest } = this.#account;
     const link = this.#peer?.link ?? this.#absentLink;
     const before = this.#interest;
-    this.#interest = this.#subscriptions.map(
-      ({ subject }) => new Subscription(0, link, { subject, queue: "", sid: subject }),
-    );
+    this.#interest = this.#subscriptions
+      .slice(0, this.wanted.options.subjects.length)
+      .map(({ subject }) => new Subscription(0, link, { subject, queue: "", sid: subject }));
     for (const sub of this.#interest) interest.countSpool(sub, 1);
     for (const sub of before) interest.countSpool(sub, 0);
     this.host.port.interestChanged(this.#account);
   }
 
   #unsubscribe(): void {
-    if (this.#catchAll !== null) this.host.port.unsubscribe(this.#catchAll);
-    this.#catchAll = null;
     for (const sub of this.#subscriptions.splice(0)) this.host.port.unsubscribe(sub);
     this.#announce();
   }

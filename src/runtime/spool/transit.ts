@@ -8,7 +8,6 @@ import {
   getHeader,
   isHandedOver,
   isUrgentReply,
-  type Latin1,
   latin1,
   type Link,
   Message,
@@ -53,7 +52,7 @@ export class Transit {
   readonly #account: Account;
   readonly #record = new SpoolRecord();
   readonly #withoutReply = new Message();
-  /** The messages that were routed lately, by `keyOf`: their sequences in the spool, or 0. */
+  /** The messages that were routed lately, by `keyOf`: their sequences in the spool, or 0. It is negative if only the hub was to get them. */
   #ids = new Map<string, number>();
   #olderIds = new Map<string, number>();
   /**
@@ -61,18 +60,12 @@ export class Transit {
    * may be returned to its sender has its reply subject there, and any other has "".
    */
   readonly #unsafe = new WeakMap<Link, Map<number, string>>();
-  #lastUnsafe = 0;
 
   constructor(owner: TransitOwner, account: Account) {
     this.#owner = owner;
     this.#spool = owner.spool;
     this.#account = account;
     this.hubInterest = new HubInterest(owner.spool.queue.log, owner.host);
-  }
-
-  /** Whether a link below waits for messages that are still here. */
-  get hasUnsafe(): boolean {
-    return this.#lastUnsafe > 0 && this.#spool.queue.has(this.#lastUnsafe);
   }
 
   mayBeWanted(m: Message): boolean {
@@ -86,13 +79,12 @@ export class Transit {
     return true;
   }
 
-  /** Notes a message that is about to be routed. Returns whether it has been routed before. */
-  isRepeat(m: Message): boolean {
-    const key = keyOf(m);
-    if (key === "") return false;
-    const seq = this.#ids.get(key) ?? this.#olderIds.get(key);
-    this.#remember(key, seq ?? 0);
-    return seq !== undefined && isMarkedAsRepeat(m);
+  /** Notes a message that is about to be routed. Returns whether the site's receivers have got it before. */
+  isRepeat(source: Link, m: Message): boolean {
+    const key = this.#isAtSite(source, m) ? keyOf(m) : "";
+    const known = this.#lookUp(key);
+    this.#remember(key, Math.abs(known ?? 0));
+    return known !== undefined && known >= 0 && isMarkedAsRepeat(m);
   }
 
   /** Stores or refuses a message. `groups` have been served, and `isOutside` says that `subjects` does not cover it. */
@@ -110,7 +102,7 @@ export class Transit {
     let unsafe = this.#unsafe.get(source);
     if (unsafe === undefined) this.#unsafe.set(source, (unsafe = new Map<number, string>()));
     const reply = returnable === null || this.#owner.isDurable ? null : spoolReplyOf(returnable);
-    unsafe.set((this.#lastUnsafe = seq), reply ?? "");
+    unsafe.set(seq, reply ?? "");
     if (unsafe.size % PRUNE_INTERVAL === 0) this.isSafe(source, seq - 1);
   }
 
@@ -150,34 +142,38 @@ export class Transit {
       notes += ` ${EARLIER}${repeatAge(bytes, replyStart, replyEnd)}`;
       kept = Object.assign(this.#withoutReply, m, NO_REPLY);
     }
-    if (!this.#spool.add(kept, notes)) return 0;
+    if (!this.#spool.add(kept, notes, null, !this.#mayEvict(source, m))) return 0;
     const [key, { lastSeq }] = [keyOf(m), this.#spool.queue.log];
-    if (key !== "") this.#remember(key, lastSeq);
+    this.#remember(key, (this.#lookUp(key) ?? -1) < 0 ? -lastSeq : lastSeq);
     return lastSeq;
   }
 
   /** The sequence of the message's first copy, if that is still in the spool; or 0. */
   #heldCopyOf(m: Message): number {
-    if (!isMarkedAsRepeat(m)) return 0;
-    const key = keyOf(m);
-    const seq = this.#ids.get(key) ?? this.#olderIds.get(key) ?? 0;
+    const seq = isMarkedAsRepeat(m) ? Math.abs(this.#lookUp(keyOf(m)) ?? 0) : 0;
     return seq > 0 && this.#spool.queue.has(seq) ? seq : 0;
   }
 
+  #lookUp(key: string): number | undefined {
+    return this.#ids.get(key) ?? this.#olderIds.get(key);
+  }
+
   #remember(key: string, seq: number): void {
-    const isWaiting = !this.#owner.isDurable && !this.#owner.isReady;
-    if (this.#ids.set(key, seq).size < (isWaiting ? MANY_IDS : FEW_IDS)) return;
-    this.#olderIds = this.#ids;
-    this.#ids = new Map();
+    const limit = this.#owner.isDurable || this.#owner.isReady ? FEW_IDS : MANY_IDS;
+    if (key !== "" && this.#ids.set(key, seq).size >= limit)
+      [this.#olderIds, this.#ids] = [this.#ids, new Map()];
+  }
+
+  #hasRoom(source: Link, m: Message): boolean {
+    if ((this.#unsafe.get(source)?.size ?? 0) >= MAX_UNSAFE) return false;
+    return this.#spool.fits(m, ROOM_FOR_NOTES) || this.#mayEvict(source, m);
   }
 
   /** In an outage, a refusal would stop the site's own receivers too, so their messages replace the oldest. */
-  #hasRoom(source: Link, m: Message): boolean {
+  #mayEvict(source: Link, m: Message): boolean {
     const { discard } = this.#spool.settings;
-    if ((this.#unsafe.get(source)?.size ?? 0) >= MAX_UNSAFE) return false;
-    if (discard === "old" || this.#spool.fits(m, ROOM_FOR_NOTES)) return true;
-    const { isDurable, isReady } = this.#owner;
-    return discard === "auto" && isDurable && !isReady && this.#isAtSite(source, m);
+    if (discard !== "auto") return discard === "old";
+    return this.#owner.isDurable && !this.#owner.isReady && this.#isAtSite(source, m);
   }
 
   /** Whether anybody but this spool's hub gets the message. Another hub counts too. */
@@ -213,6 +209,6 @@ const isMarkedAsRepeat = (m: Message): boolean => repeatAge(m.bytes, m.replyStar
 function keyOf({ bytes, replyStart, replyEnd, payloadStart, headerLength, hash }: Message): string {
   if (repeatAge(bytes, replyStart, replyEnd) === OWN_ID) return "";
   const header = latin1(bytes, payloadStart, payloadStart + headerLength);
-  const id = getHeader(header, "Nats-Msg-Id") ?? ("" as Latin1);
+  const id = getHeader(header, "Nats-Msg-Id") ?? "";
   return id.startsWith(GENERATED_ID) && id.length <= MAX_ID_LENGTH ? `${id} ${hash}` : "";
 }

@@ -142,23 +142,24 @@ test("a new subscriber does not stop the others while a site without a store_dir
   deepEqual([(await chain.stored()).count, late.repeats, local.repeats], [20, 0, 0]);
 });
 
-test("a spool in memory returns a message that the hub no longer wants, and confirms the others", async (t) => {
-  const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true, up: 9.6 });
-  const early = chain.at("hub").subscribe("u.>");
-  await run(5 * SECOND);
-  chain.publish(2000, ["u.a"]);
-  await run(3 * SECOND);
-  // The subscription 0 has got the answer to the creation of the stream.
-  chain.at("hub").unsubscribe(1);
-  chain.publish(10);
-  await run(5 * MINUTE);
-  const [waiting = 0, atSite] = counts(chain);
-  deepEqual([(await chain.stored()).count, atSite], [10, 0]);
-  ok(early.count > 0 && waiting > 0 && waiting < 2000, `${waiting} wait`);
-  const late = chain.at("hub").subscribe("u.>");
-  await chain.drain();
-  deepEqual([late.count, late.repeats], [waiting, 0]);
-});
+for (const lateAt of ["hub", "site"] as const)
+  test(`a spool in memory returns what the hub no longer wants, for a later subscriber at the ${lateAt}`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true, up: 9.6 });
+    const early = chain.at("hub").subscribe("u.>");
+    await run(5 * SECOND);
+    chain.publish(2000, ["u.a"]);
+    await run(3 * SECOND);
+    // The subscription 0 has got the answer to the creation of the stream.
+    chain.at("hub").unsubscribe(1);
+    chain.publish(10);
+    await run(5 * MINUTE);
+    const [waiting = 0, atSite] = counts(chain);
+    deepEqual([(await chain.stored()).count, atSite], [10, 0]);
+    ok(early.count > 0 && waiting > 0 && waiting < 2000, `${waiting} wait`);
+    const late = chain.at(lateAt).subscribe("u.>");
+    await chain.drain();
+    deepEqual([late.count, late.repeats], [waiting, 0]);
+  });
 
 test("a site that loses its uplink in a reload leaves the unconfirmed messages to the machine", async (t) => {
   const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true });
