@@ -1,7 +1,13 @@
 /** Follows one link's copy of a message, until it is known whether the subscriber has read it. */
 import type { Millis } from "../contract/contract.ts";
 import { KIND_INTERNAL } from "../model/link/kinds.ts";
-import { type HandlerOutcome, isOpen, type Link, type Subscription } from "../model/link/link.ts";
+import {
+  type HandlerOutcome,
+  isOpen,
+  type Link,
+  readerOf,
+  type Subscription,
+} from "../model/link/link.ts";
 import type { FeaturePort } from "./port.ts";
 
 /** A client that drains has this long for its PINGs. */
@@ -28,12 +34,6 @@ export type HandoverState =
 
 /** Calls a handler in this process. `confirm` counts its message as read before it has finished. */
 export type RunHandler = (handler: () => unknown, confirm: () => void) => unknown;
-
-/** A subscription of an importing account stands behind its shadow. */
-export function readerOf(sub: Subscription): Subscription {
-  const target = sub.receiver?.target;
-  return target === undefined ? sub : readerOf(target);
-}
 
 /** A passive link, such as the dashboard's, and a local stream get copies, but confirm nothing. */
 export function isReader(sub: Subscription): boolean {

@@ -5,11 +5,11 @@
 import { type Latin1, latin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
 import type { PacedOutput } from "../model/flow/paced-output.ts";
-import type { Link, Subscription } from "../model/link/link.ts";
+import { type Link, readerOf, type Subscription } from "../model/link/link.ts";
 import type { Intake } from "../model/link/relay.ts";
 import type { FrameParts } from "../protocol/frame-builder.ts";
 import { writeIfPermitted } from "../routing/forward/to-leaf.ts";
-import { Handover, isReader, readerOf, type RunHandler } from "./handover.ts";
+import { Handover, isReader, type RunHandler } from "./handover.ts";
 import { FeaturePort } from "./port.ts";
 
 const MAX_CONTROL_LINE = 8192;

@@ -4,7 +4,6 @@
  * the stored subject and the reply without that suffix. Other servers and imports get the message
  * unchanged.
  */
-import { readerOf } from "../../features/handover.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import {
   buildResult,
@@ -21,7 +20,7 @@ import { deliver } from "../deliver/deliver.ts";
 import type { SubjectBytes } from "./rewrite.ts";
 import { storedSubjectAt } from "../../subject/jetstream-subjects.ts";
 import { hashBytes } from "../../subject/hash.ts";
-import type { Link } from "../../model/link/link.ts";
+import { type Link, readerOf } from "../../model/link/link.ts";
 import { deliverOrAnswer } from "../publish.ts";
 
 const DOLLAR = 36;
