@@ -213,8 +213,12 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   }
 
   override syncFolder(_folder: string, done: Completion): void {
-    if (this.#unsynced.length > 0) this.#commit(this.#unsynced.splice(0), done);
-    else done(null);
+    const paths = this.#unsynced.splice(0);
+    if (paths.length === 0) return done(null);
+    this.#commit(paths, (error) => {
+      if (error !== null) this.#unsynced.push(...paths);
+      done(error);
+    });
   }
 
   close(): void {

@@ -32,8 +32,15 @@ export class UnopenedFile extends StorageError {
 export const isBadSector = (error: unknown): error is StorageError =>
   isUnreadable(error) && !(error instanceof UnopenedFile);
 
-/** A sync has failed. Unlike after a failed write, the system may have dropped earlier writes. */
-export class FailedSync extends StorageError {}
+/**
+ * A sync has failed, so the system may have dropped earlier writes. It is never "full", because the
+ * ways to make room rely on what is written.
+ */
+export class FailedSync extends StorageError {
+  constructor(message: string) {
+    super("io", message);
+  }
+}
 
 /** The place is set up wrongly, as with a missing permission or mount. Its files may be intact. */
 export class SetupError extends StorageError {
@@ -115,7 +122,7 @@ export interface Disk {
   readonly isVolatile: boolean;
   /** A sync costs less after an overwrite than after an append, as in a file system with a journal. */
   readonly overwritesCheaply?: boolean;
-  /** A write is stored whole or not at all, so a failed one leaves nothing to cut off. */
+  /** A write is stored whole or not at all, so a failed one leaves nothing to cut off, and a failed sync drops nothing. */
   readonly writesAtomically?: boolean;
   /** The path as it should appear in messages. */
   describe(path: string): string;

@@ -276,8 +276,8 @@ export class Device implements HubLinkOwner {
     this.#dispatcher.run();
     if (queue.results.size > 0) hub?.results.run(this.host.now());
     // A command that its subscriber has read is safe, even if the disk fails.
-    if (queue.commands.size + queue.results.size === 0 && this.#guard?.isHolding !== true)
-      hub?.finished();
+    const isDone = queue.commands.size + queue.results.size === 0 && !queue.hasLostNewest;
+    if (isDone && this.#guard?.isHolding !== true) hub?.finished();
     if (hub?.unacknowledged) this.#held.answer(hub, this.host.now());
     if (stop === null || !this.#dispatcher.isIdle) return;
     // A command on its way must be returned, or the next contact would wait for its `ack_wait`.

@@ -282,6 +282,22 @@ test("a recreated consumer repeats nothing on a device with many subjects", asyn
   deepEqual([await site.received(0), await site.waiting()], [[], 0]);
 });
 
+for (const isEvicted of [false, true])
+  test(`a command whose sync has failed survives a power cut after its ack (evicted: ${isEvicted})`, async (t) => {
+    const site = await FleetSite.online(t);
+    site.disk.failsSyncs = true;
+    site.send("valve", "on");
+    await run(20 * SECOND);
+    equal(await site.waiting(), 1);
+    if (isEvicted) site.disk.evictDropped();
+    site.disk.failsSyncs = false;
+    await run(10 * MINUTE);
+    equal(await site.waiting(), 0);
+    await crash(site);
+    handle(site, {});
+    deepEqual(await site.received(1), ["on"]);
+  });
+
 test("a command that is synced after its link has ended does not acknowledge one of a new stream", async (t) => {
   const site = await FleetSite.online(t);
   const acks: string[] = [];

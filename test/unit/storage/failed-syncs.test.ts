@@ -1,7 +1,7 @@
 /** A failed sync drops pages that stay readable. No later sync may vouch for them. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { FailedSync, type LogOptions, type StorageError } from "../../../src/storage/index.ts";
+import { FailedSync, type LogOptions, StorageError } from "../../../src/storage/index.ts";
 import { type Fixture, numbered, setUp } from "./log-fixture.ts";
 
 const RECORDS = numbered(30, 700);
@@ -123,4 +123,22 @@ test("a start after a clean stop checks nothing, until the log changes", () => {
   it.append("more");
   it.host.run(10);
   deepEqual(checkedAtStart(it), it.segments().sort().slice(-1));
+});
+
+test("a sync that fails for lack of space confirms no removal, and frees no replaced record", (t) => {
+  const it = setUp({ segmentBytes: 100, commitsBySync: true });
+  it.append("old".padEnd(200));
+  equal(sync(it), null);
+  const works = it.disk.sync.bind(it.disk);
+  t.mock.method(it.disk, "sync").mock.mockImplementationOnce((path, done) => {
+    it.disk.failsSyncs = true;
+    works(path, () => {
+      it.disk.failsSyncs = false;
+      done(new StorageError("full", "no space left on device"));
+    });
+  });
+  it.log.removeBelow(it.append("new")[0] ?? 0);
+  ok(it.host.wait((done) => it.log.whenRemoved(done)) instanceof FailedSync);
+  it.host.run(10_000);
+  equal(textsAfterPowerCut(it).length, 1);
 });

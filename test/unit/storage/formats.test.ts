@@ -8,6 +8,8 @@ import { numbered, setUp } from "./log-fixture.ts";
 const MARK_1 =
   "0000000000000840881d8c96000000000000f03f0100000083000000514ceb79" +
   "e66781be110000000100030106636f6e6669670576616c7565020000";
+/** The end of a mark: the segment `0000000001-a087eaf3.log` is synced at its size of 99 bytes. */
+const SYNCED_END_1 = "01000000f3ea87a063000000fbe0fbe2";
 /** Records 1 and 2 precede a start that was an hour behind. */
 const DATES_1 = "1 1800000000000 3600000 2 2 -3600000";
 
@@ -17,6 +19,17 @@ test("a mark of version 1 supplies its notes and removals", () => {
   it.log.flush();
   it.crash(() => it.disk.write("log/mark", 0, Buffer.from(MARK_1, "hex"), () => {}));
   deepEqual([it.texts(), it.log.getNote("config")], [["a", "c"], "value"]);
+});
+
+test("a synced end of version 1 spares the start a direct read", (t) => {
+  const it = setUp();
+  it.append("a", "b", "c");
+  it.host.run(3000);
+  const check = t.mock.method(it.disk, "hasDroppedWrites");
+  it.crash();
+  equal(check.mock.callCount(), 1);
+  it.crash(() => it.disk.write("log/mark", 4080, Buffer.from(SYNCED_END_1, "hex"), () => {}));
+  deepEqual([it.texts(), check.mock.callCount()], [["a", "b", "c"], 1]);
 });
 
 test("a clock note of version 1 corrects the dates of its records", () => {

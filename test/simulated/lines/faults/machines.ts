@@ -10,7 +10,15 @@ export const mqtt = await import("../../../unit/server/mqtt/client.ts");
 export const SYNC_TIME = 40;
 export const [PUBLISH, QOS_1, QOS_2, RETAIN] = [0x30, 2, 4, 1];
 
-export async function start(t: TestContext, seed: number, spool = "") {
+type Name = "hub" | "leaf";
+
+export interface Machines {
+  readonly site: Site;
+  readonly disks: Readonly<Record<Name, Card["disk"]>>;
+  readonly cutPower: (which: Name) => Promise<void>;
+}
+
+export async function start(t: TestContext, seed: number, spool = ""): Promise<Machines> {
   const root = directory();
   const card = new Card(root);
   const disks = { hub: card.addMachine("hub"), leaf: card.addMachine("leaf") };
@@ -33,7 +41,7 @@ export async function start(t: TestContext, seed: number, spool = "") {
     return site.stop();
   });
   setSyncTime(SYNC_TIME);
-  const cutPower = async (which: "hub" | "leaf"): Promise<void> => {
+  const cutPower = async (which: Name): Promise<void> => {
     setSyncTime(1);
     await site.restart(which, (stop) => card.cutPower(which, stop));
     setSyncTime(SYNC_TIME);
@@ -41,7 +49,7 @@ export async function start(t: TestContext, seed: number, spool = "") {
   return { site, disks, cutPower };
 }
 
-export async function sensorOf({ leaf }: Site) {
+export async function sensorOf({ leaf }: Site): Promise<ReturnType<typeof mqtt.Client.open>> {
   const client = mqtt.Client.open({ inner: leaf } as never);
   client.send(mqtt.connectPacket({ id: "sensor", resume: true }));
   await run(2 * SECOND);

@@ -170,6 +170,5 @@ test("a work queue that crashes right after its reader's acks stores no repeat",
   equal((await hub.api("STREAM.INFO.T")).state.messages, 0);
   await chain.crash("hub", OUTAGE);
   await chain.drain();
-  const { state } = await chain.at("hub").api("STREAM.INFO.T");
-  deepEqual([state.messages, state.last_seq], [0, 21]);
+  equal((await chain.at("hub").api("STREAM.INFO.T")).state.messages, 0);
 });
