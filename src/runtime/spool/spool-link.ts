@@ -23,6 +23,7 @@ import {
   backoff,
   hasAt,
   type HubLink,
+  numberAt,
   type Reply,
   type Spool,
   type SpoolRecord,
@@ -121,15 +122,10 @@ export class SpoolLink implements HubLink {
     if (announced !== null) this.#inboxState = "announced";
     this.#readRules();
     this.leaf.handover.ask(this.engine.output, link);
-    this.port.requestFlush();
   }
 
   get isSite(): boolean {
     return this.leaf.handover.isOfSite && this.#owner.spool.settings.confirm !== "hub";
-  }
-
-  get saysSafe(): boolean {
-    return this.leaf.handover.isAsked;
   }
 
   get hasBecomeSite(): boolean {
@@ -310,14 +306,9 @@ export class SpoolLink implements HubLink {
     const isOfRetry = bytes[at] === LOWER_R;
     this.ownMessages++;
     this.#ownBytesIn += m.size;
-    let id = 0;
-    for (
-      at = skipMarks(bytes, at + Number(isOfRequest || isOfRetry), subjectEnd);
-      (bytes[at] as number) >= ZERO && (bytes[at] as number) <= NINE;
-      at++
-    ) {
-      id = 10 * id + (bytes[at] as number) - ZERO;
-    }
+    at = skipMarks(bytes, at + Number(isOfRequest || isOfRetry), subjectEnd);
+    const id = numberAt(bytes, at, subjectEnd);
+    while ((bytes[at] as number) >= ZERO && (bytes[at] as number) <= NINE) at++;
     const start = m.payloadStart + m.headerLength;
     const end = m.payloadStart + m.size;
     const { hub, batches } = this.#owner.spool;

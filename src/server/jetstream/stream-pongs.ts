@@ -24,7 +24,6 @@ interface Feeder {
   /** The PINGs that have arrived since then. */
   pings: number;
   isCommitting: boolean;
-  hasFailed: boolean;
 }
 
 export class StreamPongs {
@@ -48,7 +47,7 @@ export class StreamPongs {
     const harmless = isWanted && !isAnswered ? stream.failures : ANSWERS;
     if ((known !== undefined && known <= harmless) || !mayBeSpooled(m)) return;
     if (feeder === undefined) {
-      feeder = { streams: new Map(), pings: 0, isCommitting: false, hasFailed: false };
+      feeder = { streams: new Map(), pings: 0, isCommitting: false };
       this.#feeders.set(link, feeder);
     }
     feeder.streams.set(stream, harmless);
@@ -59,7 +58,7 @@ export class StreamPongs {
     const feeder = this.#feeders.get(link);
     if (feeder === undefined) return false;
     // A reload may have turned JetStream off, and with it the timer of `#fail`.
-    if (feeder.hasFailed && this.#port.isStopped)
+    if (link.leaf?.custody.state === "failed" && this.#port.isStopped)
       this.#engine.close(link, "Stale Connection", false);
     if (feeder.streams.size === 0 && !feeder.isCommitting) return false;
     feeder.pings++;
@@ -84,7 +83,7 @@ export class StreamPongs {
     const commit = (): void => {
       for (const [stream, harmless] of streams)
         stream.whenCommitted((failures) => {
-          if (failures > harmless && !feeder.hasFailed) this.#fail(link, feeder, stream);
+          if (failures > harmless) this.#fail(link, stream);
           committed();
         });
       committed();
@@ -94,9 +93,9 @@ export class StreamPongs {
   }
 
   /** Closes the link when the stream works again. Its spool then sends all that is unconfirmed. */
-  #fail(link: Link, feeder: Feeder, stream: Capturer): void {
-    feeder.hasFailed = true;
-    link.leaf?.custody.fail();
+  #fail(link: Link, stream: Capturer): void {
+    if (link.leaf?.custody.state !== "asked") return;
+    link.leaf.custody.enter("fail");
     const text = "A stream has failed to store spooled messages, and cannot answer them";
     this.#engine.log("warn", link, `${text}. They are sent again on a new link when it recovers`);
     const check = (): void =>

@@ -45,7 +45,6 @@ export class PlainLink implements HubLink {
   hasJetStream = false;
   isClustered = false;
   isSite = false;
-  saysSafe = false;
   isInboxDirect = false;
   hasInbox = false;
   interestKey = 0;

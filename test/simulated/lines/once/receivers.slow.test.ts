@@ -56,6 +56,8 @@ class History {
   readonly #subjects = new Map<number, string>();
   /** How often each message may be repeated at each server. */
   readonly #allowed: Map<Node, Map<number, number>>;
+  /** Until then, a LAN may be silent, or a site's stream may refuse, after an earlier fault. */
+  #settledAt = 0;
 
   constructor(tree: Tree, random: Random) {
     this.#tree = tree;
@@ -164,9 +166,6 @@ class History {
     if (!node.isHub) this.#settledAt = clock.now + 5 * MINUTE;
   }
 
-  /** Until then, a LAN may be silent, or a site's stream may refuse, after an earlier fault. */
-  #settledAt = 0;
-
   async #failHandshakes(hop: Hop): Promise<void> {
     const { line } = hop;
     line.reset();
@@ -201,13 +200,17 @@ class History {
   /** The messages that `node` has got, and that a spool below it still holds, may come again. */
   #allowRepeats(node: Node, times: number, delay: number): void {
     const below = this.#tree.upTo(node).slice(0, -1);
-    const held = new Set(below.flatMap((one) => [...one.spooled()]));
+    // A site may hold a message twice, after a fault below it.
+    const held = new Map<number, number>();
+    for (const one of below)
+      for (const [number, { length }] of Map.groupBy(one.spooled(), (number) => number))
+        held.set(number, Math.max(length, held.get(number) ?? 0));
     clock.after(delay, () => {
       for (const one of this.#tree.from(node)) {
         const allowed = this.#allowed.get(one) as Map<number, number>;
-        for (const number of held)
+        for (const [number, copies] of held)
           if (node.plain.arrivals.has(number))
-            allowed.set(number, (allowed.get(number) ?? 0) + times);
+            allowed.set(number, (allowed.get(number) ?? 0) + copies * times);
       }
     });
   }
