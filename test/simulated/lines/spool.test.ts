@@ -78,7 +78,7 @@ test("a link without an inbox warns if a stream may lie beyond the hub, and name
       "edge, password: p",
       `edge, password: p, permissions { subscribe: [${subjects}] }`,
     );
-  const hubLeafnodes = 'remotes: [{ url: "nats://10.0.0.1:7422", account: A }]';
+  const hubLeafnodes = 'remotes: [{ url: "nats://10.0.0.1:7422", account: A, hub: true }]';
   const hub = only('"commands.>"');
   const site = await Site.start(t, { ...LINE, hub, hubLeafnodes, login: "edge:p" });
   await site.warmUp();
