@@ -1275,13 +1275,22 @@ export interface LeafnodesSpoolsInput {
   readonly maxMsgs?: number | undefined;
   /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
   readonly maxAge?: number | string | undefined;
-  /** Which messages a full spool discards. Default: `old`. */
-  readonly discard?: "old" | "new" | undefined;
+  /**
+   * Which messages a full spool discards. `auto` evicts the oldest, but refuses an acknowledged
+   * publish or a message of another spool. Default: `auto`.
+   */
+  readonly discard?: "auto" | "old" | "new" | undefined;
   /**
    * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
    * duration syncs only that often, and `always` after each write. Default: `auto`.
    */
   readonly sync?: number | string | undefined;
+  /**
+   * How long confirmed messages stay on the disk, so that they can be [sent
+   * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
+   * Default: `0s`.
+   */
+  readonly keepDelivered?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
   readonly rate?: number | undefined;
   /**
@@ -1544,7 +1553,10 @@ export interface ProxyInput {
 }
 
 export interface LeafnodesSpoolInput {
-  /** The subjects to store and forward. Required. */
+  /**
+   * The subjects to store and forward. Only a site may omit them, to set the limits for the
+   * messages of other spools.
+   */
   readonly subjects?: string | readonly string[] | undefined;
   /** Where the messages are kept. Default: `file`. */
   readonly store?: "file" | "memory" | undefined;
@@ -1559,13 +1571,22 @@ export interface LeafnodesSpoolInput {
   readonly maxMsgs?: number | undefined;
   /** Older messages are discarded. 0 means no limit. Default: `0s`. */
   readonly maxAge?: number | string | undefined;
-  /** Which messages a full spool discards. Default: `old`. */
-  readonly discard?: "old" | "new" | undefined;
+  /**
+   * Which messages a full spool discards. `auto` evicts the oldest, but refuses an acknowledged
+   * publish or a message of another spool. Default: `auto`.
+   */
+  readonly discard?: "auto" | "old" | "new" | undefined;
   /**
    * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
    * duration syncs only that often, and `always` after each write. Default: `auto`.
    */
   readonly sync?: number | string | undefined;
+  /**
+   * How long confirmed messages stay on the disk, so that they can be [sent
+   * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
+   * Default: `0s`.
+   */
+  readonly keepDelivered?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
   readonly rate?: number | undefined;
   /**

@@ -75,14 +75,17 @@ export class Client {
   }
 
   /** Calls the JetStream API. */
-  async api(subject: string, body?: object): Promise<{ state: { messages: number } }> {
+  async api(
+    subject: string,
+    body?: object,
+  ): Promise<{ state: { messages: number; last_seq: number } }> {
     const inbox = `_INBOX.test.${this.#tallies.length}`;
     const answers = this.subscribe(inbox);
     this.publish(`$JS.API.${subject}`, body === undefined ? "" : JSON.stringify(body), inbox);
     await runUntil(() => answers.count > 0, 5000);
     const text = answers.messages[0]?.body ?? '{"error":"no answer"}';
     if (text.includes('"error"')) throw new Error(`${subject}: ${text}`);
-    return JSON.parse(text) as { state: { messages: number } };
+    return JSON.parse(text) as { state: { messages: number; last_seq: number } };
   }
 
   #send(text: string): void {
