@@ -22,6 +22,6 @@ export interface ConfigHost {
   checkAccountJwt?(jwt: string): boolean;
   /** Whether a file or directory exists. */
   exists?(path: string): boolean;
-  /** Creates a directory and its parents. Returns an error text or null. */
+  /** Why a directory and its parents cannot be made, or null. It need not make them, because a start does. */
   makeDirectory?(path: string): string | null;
 }

@@ -19,7 +19,7 @@ import { type ConfigHost, textOfBytes, type TlsOptions } from "../config/index.t
 import { buildClientTls, buildServerTls, unreadableFiles } from "../transports/node/index.ts";
 import { NodeCrypto } from "./crypto/crypto.ts";
 import { fileErrorText } from "./os-error.ts";
-import { tryMakeFolders } from "./files/durable-folders.ts";
+import { predictMakeFolders } from "./files/durable-folders.ts";
 import { isError } from "../core/bytes/error-text.ts";
 
 const CRYPTO = new NodeCrypto();
@@ -54,7 +54,7 @@ const HOST: ConfigHost = {
   sha256: (text) => createHash("sha256").update(text).digest("hex"),
   checkTls: tlsFaults,
   exists: existsSync,
-  makeDirectory: tryMakeFolders,
+  makeDirectory: predictMakeFolders,
   checkOperatorJwt(jwt) {
     const operator = decodeOperator(jwt);
     return operator.ok ? null : operator.error;

@@ -1,9 +1,12 @@
 /** Makes the creation and removal of names survive a power cut, on every platform that Node runs on. */
 import {
+  accessSync,
   closeSync,
+  constants,
   existsSync,
   fsync,
   fsyncSync,
+  lstatSync,
   mkdirSync,
   openSync,
   type RmOptions,
@@ -86,6 +89,22 @@ export function tryMakeFolders(path: string): string | null {
     const failed = (error as NodeJS.ErrnoException).path ?? path;
     if (hasCode(error, "EEXIST")) return `mkdir ${failed}: not a directory`;
     return fileErrorText("mkdir", failed, error);
+  }
+}
+
+/** The text that `tryMakeFolders` would return, judged by the nearest path that exists. It creates nothing. */
+export function predictMakeFolders(path: string): string | null {
+  if (isFolder(path)) return null;
+  const parent = dirname(path);
+  try {
+    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+      return `mkdir ${path}: not a directory`;
+    if (parent !== path && !existsSync(parent)) return predictMakeFolders(parent);
+    if (!isFolder(parent)) return `mkdir ${parent}: not a directory`;
+    accessSync(parent, constants.W_OK | constants.X_OK);
+    return null;
+  } catch (error) {
+    return fileErrorText("mkdir", path, error);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Chooses the folder of JetStream for a `frond-server` without `store_dir`. Nothing is moved. */
 import { readdirSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { homedir, tmpdir, userInfo } from "node:os";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Options } from "../../config/index.ts";
 import { folderFault, stateDirectories } from "../../storage/node/folder-fault.ts";
 import { imageVolume, mountOf, nearestExisting } from "../../storage/node/folders.ts";
@@ -11,14 +11,22 @@ export interface StorePlace {
   readonly path: string;
   /** A reboot may empty it. */
   readonly isTemporary: boolean;
-  /** The other possible folder, if it has streams too. */
+  /** Another folder that an earlier start may have chosen, if it has streams. */
   readonly ignored?: string;
 }
 
-/** systemd sets `STATE_DIRECTORY` for a unit that has `StateDirectory`. */
-export function stateDirectory(): string {
-  const ofUser = (): string => process.env["XDG_STATE_HOME"] || join(homedir(), ".local", "state");
-  return stateDirectories()[0] || join(ofUser(), "frond");
+/** A relative path would move the store with the working directory. */
+const absolute = (path = ""): string => (isAbsolute(path) ? path : "");
+
+/** systemd sets `STATE_DIRECTORY` for a unit that has `StateDirectory`. Throws if the user has no home. */
+export const stateDirectory = (): string => stateDirectoryOf(absolute);
+
+function stateDirectoryOf(accept: (path?: string) => string): string {
+  const ofUser = (): string =>
+    accept(process.env["XDG_STATE_HOME"]) ||
+    accept(join(homedir(), ".local", "state")) ||
+    join(userInfo().homedir, ".local", "state");
+  return accept(stateDirectories()[0]) || join(ofUser(), "frond");
 }
 
 /** The folder of a server that has JetStream turned on. nats-server uses the temporary one. */
@@ -39,7 +47,21 @@ export function defaultBrokerFolder({ mqtt, host, port }: Options): StorePlace |
 }
 
 function choose(subfolder: string): StorePlace {
-  const temporary = join(tmpdir(), "nats", subfolder, "jetstream");
+  const place = chooseAbsolute(subfolder);
+  // Frond 2.0 has also followed relative paths.
+  const bases = [
+    querySystem(() => stateDirectoryOf((path = "") => path), "/"),
+    join(tmpdir(), "nats"),
+  ];
+  const ignored = bases
+    .filter((base) => !isAbsolute(base))
+    .map((base) => resolve(base, subfolder, "jetstream"))
+    .find((folder) => folder !== place.path && hasStreams(folder));
+  return ignored === undefined ? place : { ...place, ignored };
+}
+
+function chooseAbsolute(subfolder: string): StorePlace {
+  const temporary = join(absolute(tmpdir()) || "/tmp", "nats", subfolder, "jetstream");
   if (isOnVolume(temporary)) return { path: temporary, isTemporary: false };
   // A user without an entry in /etc/passwd may have no home.
   const base = imageVolume() ?? querySystem(stateDirectory, null);

@@ -1,7 +1,7 @@
 /** Where `frond-server` keeps its streams without `store_dir`. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { isAbsolute, join, relative } from "node:path";
 import { beforeEach, test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { defaultStreamFolder } from "../../../src/server/jetstream/default-store.ts";
@@ -50,6 +50,36 @@ test("a user without a usable state directory gets the temporary folder", () => 
   writeFileSync(join(root, "state"), "");
   deepEqual(defaultStreamFolder(), { path: join(root, TEMPORARY), isTemporary: true });
 });
+
+for (const [variable, folder] of [
+  ["XDG_STATE_HOME", "frond"],
+  ["STATE_DIRECTORY", ""],
+  ["HOME", join(".local", "state", "frond")],
+  ["TMPDIR", "nats"],
+] as const)
+  test(
+    `a relative ${variable} is ignored, and the streams below it are named`,
+    { skip: process.platform === "win32" },
+    (t) => {
+      const [cwd, env] = [process.cwd(), { ...process.env }];
+      t.after(() => {
+        process.chdir(cwd);
+        for (const name of [variable, "XDG_STATE_HOME", "HOME"]) delete process.env[name];
+        Object.assign(process.env, env);
+      });
+      Object.assign(process.env, { HOME: join(root, "data"), XDG_STATE_HOME: "", [variable]: "~" });
+      const [first, second] = [directory(), directory()];
+      const earlier = join(realpathSync(first), "~", folder, "jetstream");
+      mkdirSync(join(earlier, STREAM), { recursive: true });
+      process.chdir(first);
+      const here = defaultStreamFolder();
+      process.chdir(second);
+      deepEqual(
+        [isAbsolute(here.path), here.path, here.ignored],
+        [true, defaultStreamFolder().path, earlier],
+      );
+    },
+  );
 
 /** Starts a server in a new working directory, and returns a function that creates a stream and lists all. */
 async function start(t: TestContext, flag: string, config = "") {
