@@ -1,5 +1,5 @@
 /** The rules for changing the configuration of an existing stream. */
-import { writeJson } from "../../core/index.ts";
+import { isTextSubset, writeJson } from "../../core/index.ts";
 import { apiError } from "../base/errors.ts";
 import { compareNames } from "../base/names.ts";
 import { refuseIf, STREAM_SOURCE, type StreamConfig, type StreamSource } from "../stream/config.ts";
@@ -29,6 +29,8 @@ export function checkStreamUpdate(
   const growth = Math.max(config.max_bytes, 0) - Math.max(old.max_bytes, 0);
   if (growth > 0) account.checkReservation(config.storage, growth);
   checkConsumerLimits(stream, config);
+  checkDeliverSubjects(stream, config);
+  if (config.sealed) checkSealed(old, config);
   if (overlapsOtherStream) throw apiError("streamSubjectOverlap");
   const fault = originFilterFault(config);
   if (fault !== null) throw apiError("streamUpdate", fault);
@@ -56,6 +58,35 @@ function checkFixedMembers(old: StreamConfig, config: StreamConfig): void {
     "message schedules can not be disabled",
   );
   cannot(config.persist_mode !== old.persist_mode, "change persist mode");
+}
+
+/** The other limits remove nothing under `SEALED`. */
+function checkSealed(old: StreamConfig, config: StreamConfig): void {
+  const cannot = (condition: boolean, change: string): void =>
+    refuseIf(condition, `stream configuration update can not ${change} of a sealed stream`);
+  const history = ({ max_msgs_per_subject: limit }: StreamConfig): number =>
+    limit > 0 ? limit : Infinity;
+  cannot(history(config) < history(old), "lower the maximum messages per subject");
+  cannot(
+    config.retention === "interest" && old.retention !== "interest",
+    "change the retention policy",
+  );
+  cannot(config.allow_msg_ttl && !old.allow_msg_ttl, "enable the message TTLs");
+  cannot(config.allow_msg_schedules && !old.allow_msg_schedules, "enable the message schedules");
+}
+
+/** A push consumer must not deliver into its own stream. A cycle that exists already blocks no update. */
+export function checkDeliverSubjects(
+  { consumers, config: old }: Stream,
+  config: StreamConfig,
+): void {
+  const before = new Set(old.subjects);
+  const added = config.subjects.filter((subject) => !before.has(subject));
+  for (const { config: consumer } of added.length === 0 ? [] : consumers.values()) {
+    const subject = consumer.deliver_subject;
+    if (subject !== "" && added.some((stored) => isTextSubset(subject, stored)))
+      throw apiError("consumerDeliverCycle");
+  }
 }
 
 function sourceText(source: StreamSource | undefined): string {

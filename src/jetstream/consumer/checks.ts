@@ -249,6 +249,11 @@ export function checkUpdate(old: ConsumerConfig, next: ConsumerConfig, isBound: 
     ]),
     [!isPush(old) && isPush(next), "consumerCreate", "can not update pull consumer to push based"],
     [isPush(old) && !isPush(next), "consumerCreate", "can not update push consumer to pull based"],
+    [
+      old.durable_name !== "" && next.durable_name === "",
+      "consumerCreate",
+      "durable name can not be updated",
+    ],
     [isTaken, "consumerNameExist"],
     [old.max_waiting !== next.max_waiting, "consumerCreate", "max waiting can not be updated"],
   ]);

@@ -276,7 +276,8 @@ export class DirectGet {
       }
       matches.pass(from, view.seq);
       this.#response.setSubject(to.reply);
-      const size = request.no_hdr ? this.#sendLoaded(true) : this.#sendMember(--pending, last);
+      pending--;
+      const size = request.no_hdr ? this.#sendLoaded(true) : this.#sendMember(pending, last);
       room -= size;
       last = view.seq;
       if (!(yield* this.#pace(to, size))) break;
