@@ -24,6 +24,7 @@ export {
   NOTE as FRAME_NOTE,
   RECORD as FRAME_RECORD,
 } from "./frame.ts";
+export { DEFAULT_EXPIRY_DELAY, LateStart } from "./late-start.ts";
 export { Log } from "./log.ts";
 export { DATES_NOTE, EARLIEST_DATE, LogClock, type DatedRecords } from "./log-clock.ts";
 export type { LogIndex } from "./log-index.ts";
@@ -47,6 +48,7 @@ export {
   type Steps,
 } from "./steps.ts";
 export type { Prerequisite } from "./space/deferred-removals.ts";
+export type { KeptRange } from "./space/kept-records.ts";
 export { SimulatedDisk } from "./memory/simulated-disk.ts";
 export { type ScannedFrame, Scanner } from "./read/segment-scan.ts";
 export { SavedIndex } from "./tables/saved-index.ts";

@@ -27,9 +27,10 @@ const NONE = -1;
 
 /** A log, or a store on top of one. */
 export interface DatedRecords {
-  /** No record is below this sequence. */
+  /** No record is below this sequence, apart from hidden ones. */
   readonly firstSeq: number;
   readonly lastSeq: number;
+  readonly hiddenCount?: number;
   getNote(key: string): string | null;
   setNote(key: string, value: string): void;
 }
@@ -62,7 +63,7 @@ export class LogClock {
   readonly #records: DatedRecords;
   readonly #clocks: Clocks;
   readonly #changed: LogClockOptions["changed"];
-  protected epochs = NO_EPOCHS;
+  #epochs = NO_EPOCHS;
   /** How far the clock has gone back and not yet forward again. */
   #behind: Millis = 0;
   /** The last record from before a start with an old date, until the clock is right again. */
@@ -80,7 +81,7 @@ export class LogClock {
     this.#changed = options.changed;
     this.#offset = date - clocks.now();
     const isAdopted = !this.#load() && shift !== 0;
-    if (isAdopted) this.epochs = [[records.lastSeq, shift]];
+    if (isAdopted) this.#epochs = [[records.lastSeq, shift]];
     const isAfterJumps = newest !== null && (isAdopted || this.shiftOf(newest.seq) === 0);
     const stamped = isAfterJumps ? newest.time + this.shiftOf(newest.seq) : -Infinity;
     const known = Math.max(this.#savedDate, stamped);
@@ -114,7 +115,7 @@ export class LogClock {
 
   /** What must be added to the dates in a record to express them by the present clock. */
   shiftOf(seq: number): Millis {
-    const epochs = this.epochs;
+    const epochs = this.#epochs;
     let at = epochs.length;
     while (at > 0 && seq <= (epochs[at - 1] as Epoch)[0]) at--;
     return at === epochs.length ? 0 : (epochs[at] as Epoch)[1];
@@ -127,9 +128,22 @@ export class LogClock {
     return shift > 0 && stamp + shift > this.#savedDate + YEAR ? stamp : stamp + shift;
   }
 
+  /** Makes the records up to `seq` younger. Call it after a jump, when every record is in an epoch. */
+  reduceAges(seq: number, time: Millis): void {
+    const earlier: Epoch[] = [
+      ...this.#epochs.filter(([last]) => last < seq),
+      [seq, this.shiftOf(seq)],
+    ];
+    this.#epochs = [
+      ...earlier.map(([last, shift]): Epoch => [last, shift + time]),
+      ...this.#epochs.filter(([last]) => last > seq),
+    ];
+    this.saveDate(-Infinity);
+  }
+
   /** The last sequence before each jump, in order. */
   get jumps(): number[] {
-    return this.epochs.map(([lastSeq]) => lastSeq);
+    return this.#epochs.map(([lastSeq]) => lastSeq);
   }
 
   /** Saves the date at most once per interval, for a log whose records may not show it. */
@@ -144,7 +158,7 @@ export class LogClock {
     const date = this.date();
     // A clock that has not measured the jump was made after it, and counted it as downtime.
     if (slept === 0 || this.#lastJump < slept - MIN_JUMP) return;
-    this.epochs = this.epochs.map(([lastSeq, shift]) => [lastSeq, shift - slept]);
+    this.#epochs = this.#epochs.map(([lastSeq, shift]) => [lastSeq, shift - slept]);
     this.#lastJump = -Infinity;
     this.#save(date);
     this.#changed?.(0);
@@ -176,14 +190,15 @@ export class LogClock {
   }
 
   #applyJump(jump: Millis): void {
-    const { firstSeq, lastSeq } = this.#records;
-    const epochs = this.epochs.filter(([last]) => last >= Math.min(firstSeq, lastSeq));
+    const { firstSeq, lastSeq, hiddenCount = 0 } = this.#records;
+    const first = hiddenCount > 0 ? 0 : Math.min(firstSeq, lastSeq);
+    const epochs = this.#epochs.filter(([last]) => last >= first);
     if (lastSeq > (epochs.at(-1)?.[0] ?? 0)) epochs.push([lastSeq, 0]);
     const downtime = Math.max(0, jump - this.#behind);
     const shifted = epochs.map(([last, shift]): Epoch => {
       return [last, Math.round(shift + jump - (last <= this.#trustedSeq ? downtime : 0))];
     });
-    this.epochs = joined(shifted);
+    this.#epochs = joined(shifted);
     this.#behind -= jump;
     if (this.#behind >= MIN_JUMP) return;
     this.#behind = 0;
@@ -198,7 +213,7 @@ export class LogClock {
     this.#savedDate = date;
     this.#behind = behind;
     this.#trustedSeq = Math.min(trustedSeq, lastSeq);
-    this.epochs = Array.from({ length: pairs.length / 2 }, (_, i) => {
+    this.#epochs = Array.from({ length: pairs.length / 2 }, (_, i) => {
       return [Math.min(pairs[2 * i] ?? 0, lastSeq), pairs[2 * i + 1] ?? 0];
     });
     return true;
@@ -206,7 +221,7 @@ export class LogClock {
 
   #save(date: number): void {
     this.#savedDate = date;
-    const numbers = [VERSION, date, this.#behind, this.#trustedSeq, ...this.epochs.flat()];
+    const numbers = [VERSION, date, this.#behind, this.#trustedSeq, ...this.#epochs.flat()];
     this.#records.setNote(DATES_NOTE, numbers.map(Math.round).join(" "));
   }
 }

@@ -67,6 +67,24 @@ export class LogIndex {
     return true;
   }
 
+  /** Moves the cursor to a record that may be removed. Its length is then unknown. False if no file has it. */
+  seekInFile(seq: number): boolean {
+    const segment = this.segments[this.#position(seq)];
+    if (segment === undefined) return false;
+    if (!segment.isLoaded) this.#loader.reload(segment);
+    const row = segment.rowFrom(seq);
+    if (row === segment.count || segment.seqOf(row) !== seq) return false;
+    this.moveTo(segment, row);
+    return true;
+  }
+
+  /** Brings back a removed record whose segment has not been compacted. */
+  restore(seq: number, length: number): void {
+    if (!this.seekInFile(seq)) return;
+    this.segment.restore(this.row, length);
+    this.count++;
+  }
+
   /** Moves the cursor to the first record at or after `from`. Returns its sequence, or 0. */
   next(from: number): number {
     for (let i = this.#position(from); i < this.segments.length; i++) {

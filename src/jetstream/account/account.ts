@@ -141,6 +141,10 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     new StreamRecovery(this).run(found);
   }
 
+  reopen(stream: Stream): void {
+    new StreamRecovery(this).reopen(stream);
+  }
+
   stop(): void {
     this.#isStopped = true;
     for (const transfer of this.transfers) transfer.close();

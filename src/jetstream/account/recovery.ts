@@ -67,6 +67,25 @@ export class StreamRecovery {
     }
   }
 
+  /** Starts a running stream again from its files, which have the messages that it has hidden. */
+  reopen(stream: Stream): void {
+    const { host, offline } = this.#account;
+    const { name, store } = stream;
+    const found: Found = { name, store, destroy: () => store.destroy() };
+    const waiting = this.#offline(found, "it is being opened again");
+    host.log("notice", `Stream '${stream.label}' is opened again, because the date was set back`);
+    stream.stop();
+    offline.set(name, waiting);
+    store.reload((failure) => {
+      host.defer(() => {
+        if (offline.get(name) !== waiting) return;
+        offline.delete(name);
+        if (failure === null) this.run([found]);
+        else this.#retry(found, failure);
+      });
+    });
+  }
+
   /** Null if the stream is offline. */
   #open(found: Found): Stream | null {
     const { host, name } = this.#account;

@@ -2,6 +2,7 @@
 import type { JsonObject, Task } from "../../core/index.ts";
 import { apiError } from "../base/errors.ts";
 import { hasPathSeparator } from "../base/names.ts";
+import type { Work } from "../base/worker.ts";
 import { withoutDeleted } from "../migration/state-text.ts";
 import { fittedToDisk, RESTORE_REQUEST, startRestore } from "../migration/restore.ts";
 import { SNAPSHOT_REQUEST, startSnapshot } from "../migration/snapshot.ts";
@@ -17,8 +18,10 @@ export const BACKUP_ROUTES: readonly ApiRoute[] = [
   },
 ];
 
-function snapshot(call: ApiCall): JsonObject {
+function* snapshot(call: ApiCall): Work<JsonObject> {
   if (call.isEmpty) throw apiError("badRequest");
+  const { dedupe } = call.stream().writer;
+  if (dedupe.hasSavedSpoolIds) yield* dedupe.loaded();
   const [account, stream, request] = [call.account(), call.stream(), call.decode(SNAPSHOT_REQUEST)];
   if (call.request.mayDeliverTo?.(request.deliver_subject, "") === false)
     throw apiError("snapshotDeliverSubjectInvalid");

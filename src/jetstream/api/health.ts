@@ -25,7 +25,7 @@ export function healthOf(account: JetStreamAccount): JsonObject {
     offline_consumers: offlineConsumersOf(account),
     short_of_disk: shortageOf(account),
     unclean_stop: isRecent ? omitEmpty(options.possibleLoss()) : undefined,
-    expiry_delayed: omitEmpty([...streams.values()].some(({ expiry }) => expiry.isDelayed)),
+    expiry_delayed: omitEmpty([...streams.values()].some(({ expiry }) => expiry.isDateSuspect)),
   };
 }
 

@@ -181,9 +181,8 @@ export class Acks {
     }));
     const delay = argument === "" ? null : parseNakDelay(argument, consumer.stream.account.decode);
     if (delay !== null) {
-      // As in nats-server, the delay is counted from `ack_wait` even if a backoff applies.
-      const ackWait = consumer.config.ack_wait / NANOS_PER_MILLI;
-      this.#restartWait(consumer.stream.host.now() - ackWait + delay);
+      const wait = consumer.delivery.waitAfter(state.pending.deliveries(slot));
+      this.#restartWait(consumer.stream.host.now() - wait + delay);
       return;
     }
     if (argument !== "") {

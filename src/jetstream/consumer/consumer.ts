@@ -37,6 +37,7 @@ import { Deadline } from "./deadline.ts";
 import { DEFAULT_INACTIVE_THRESHOLD } from "./defaults.ts";
 import { DeliveryLoop } from "./delivery.ts";
 import { Endpoints } from "./endpoints.ts";
+import { MissedMessages } from "./missed.ts";
 import { LAST_CONSUMER, LAST_STREAM, sendStatus } from "./outlet/outlet.ts";
 import { PullOutlet } from "./outlet/pull.ts";
 import { PushOutlet } from "./outlet/push.ts";
@@ -68,6 +69,7 @@ export class Consumer implements StreamConsumer {
   readonly state = new ConsumerState();
   readonly cursor: ConsumerCursor;
   readonly journal: Journal;
+  readonly missed: MissedMessages;
   readonly acks: Acks;
   readonly delivery: DeliveryLoop;
   readonly outlet: PullOutlet | PushOutlet;
@@ -103,6 +105,7 @@ export class Consumer implements StreamConsumer {
     const ackPrefixes = prefixesOf("ACK", stream, this.name);
     this.cursor = new ConsumerCursor(stream.store, filtersOf(config));
     this.journal = new Journal(stream, this.state, store);
+    this.missed = new MissedMessages(store);
     this.acks = new Acks(this);
     this.delivery = new DeliveryLoop(this, ackPrefixes.used);
     this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
@@ -139,8 +142,17 @@ export class Consumer implements StreamConsumer {
   }
 
   removed(seq: number, subject: Latin1, reason: RemovalReason): void {
+    if (reason === "hidden" && this.needs(seq, subject)) this.missed.add(seq, seq);
     if (seq >= this.cursor.next) this.cursor.removed(seq, subject);
-    else if (reason !== "ack") this.acks.removed(seq, reason !== "rollup");
+    else if (reason !== "ack") this.acks.removed(seq, reason !== "rollup" && reason !== "hidden");
+  }
+
+  deliverReturned(): void {
+    this.missed.deliverReturned(this);
+  }
+
+  hidingEnded(): void {
+    this.missed.clear();
   }
 
   purged(filter: Latin1): void {
@@ -391,6 +403,9 @@ export class Consumer implements StreamConsumer {
     const hasHistory = stream.config.max_msgs_per_subject !== 1;
     const isInitial = config.deliver_policy === "last_per_subject" && hasHistory;
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
+    const wantsOld =
+      config.deliver_policy === "all" || config.deliver_policy === "last_per_subject";
+    if (wantsOld && stream.store.hiddenCount > 0) this.missed.add(1, stream.store.hiddenUpTo);
     this.cursor.seekStart(start, state.initialEnd);
     state.restart(this.cursor.next);
     this.journal.startAhead = this.#ifAhead(this.cursor.next);

@@ -27,7 +27,6 @@ const MAX_BYTES_PER_RUN = 512 * 1024;
 const STORE_RETRY_DELAY: Millis = 1000;
 const MEMORY_RETRY_DELAY: Millis = 1000;
 const PURGE_POLL_DELAY: Millis = 20;
-const EXPIRY_POLL_DELAY: Millis = 1000;
 /** A scan visits every pending message, so scans are spaced by this much time per message. */
 const SCAN_SPACING_PER_MESSAGE: Millis = 1 / 5000;
 const NO_BYTES = new Uint8Array(0);
@@ -142,7 +141,7 @@ export class DeliveryLoop {
 
   /** HOT PATH. The ack wait of a message with so many deliveries begins at `time`. */
   awaitAck(time: Millis, deliveries: number): void {
-    this.#scanBy(Math.max(time + this.#waitAfter(deliveries), this.#nextScan));
+    this.#scanBy(Math.max(time + this.waitAfter(deliveries), this.#nextScan));
   }
 
   /** Queues every pending message, as after a change of the deliver subject. */
@@ -158,7 +157,7 @@ export class DeliveryLoop {
     const { pending } = this.#consumer.state;
     let last = Number.NEGATIVE_INFINITY;
     for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
-      last = Math.max(last, pending.time(slot) + this.#waitAfter(pending.deliveries(slot)));
+      last = Math.max(last, pending.time(slot) + this.waitAfter(pending.deliveries(slot)));
     }
     return last;
   }
@@ -234,7 +233,6 @@ export class DeliveryLoop {
         acks.removed(pending.sequence(slot), true);
         continue;
       }
-      if (isCommand && this.#withholdsExpired(now)) return null;
       const deliveries = isNew ? 1 : pending.deliveries(slot) + 1;
       const size = this.#build(deliveries, cursor.numPending() - (isNew ? 1 : 0));
       const dueAt = this.#pacer?.isActive === true ? this.#pacer.dueAt(stored, size) : now;
@@ -288,21 +286,6 @@ export class DeliveryLoop {
     this.#unsent = 0;
     this.wake();
     return null;
-  }
-
-  /**
-   * While a stream delays its expiry, an expired command waits for its deletion or for a corrected date.
-   * It is deleted at once if it would hold up a command that was published since the start.
-   */
-  #withholdsExpired(now: Millis): boolean {
-    const { stream, cursor } = this.#consumer;
-    const { expiry, store } = stream;
-    if (!expiry.isExpiredButKept(this.#stored)) return false;
-    const blocksNew =
-      expiry.heldUpTo > 0 && store.nextSeq(cursor.filter, expiry.heldUpTo + 1) !== 0;
-    if (blocksNew) expiry.expireNow(this.#stored);
-    this.wakeAt(blocksNew ? now : now + EXPIRY_POLL_DELAY);
-    return true;
   }
 
   /** HOT PATH. Fills `#message` from `#stored` and returns its size. */
@@ -395,7 +378,8 @@ export class DeliveryLoop {
     this.#scanDeadline.noLaterThan(time);
   }
 
-  #waitAfter(deliveries: number): Millis {
+  /** The ack wait or backoff that follows this many deliveries. */
+  waitAfter(deliveries: number): Millis {
     return this.#waits[Math.min(deliveries, this.#waits.length) - 1] as Millis;
   }
 
@@ -407,7 +391,7 @@ export class DeliveryLoop {
     let earliest = Number.POSITIVE_INFINITY;
     for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
       if (pending.isDue(slot)) continue;
-      const deadline = pending.time(slot) + this.#waitAfter(pending.deliveries(slot));
+      const deadline = pending.time(slot) + this.waitAfter(pending.deliveries(slot));
       if (deadline > now) earliest = Math.min(earliest, deadline);
       else if (this.#isSpent(slot)) this.#giveUp(slot);
       else pending.setDue(slot, true);

@@ -2,7 +2,7 @@
 import { effort, isValidSubject, type Latin1, latin1ToUtf8, messageOf } from "../../core/index.ts";
 import { MalformedError } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
-import { type Decoded, int64, optional, record, time, uint64 } from "../base/codec.ts";
+import { type Decoded, int64, optional, record, text, time, uint64 } from "../base/codec.ts";
 import { apiError } from "../base/errors.ts";
 import { requireMemory } from "../base/memory.ts";
 import { parseTime, ZERO_TIME } from "../base/time.ts";
@@ -10,6 +10,7 @@ import { BackupEntryReader, DELIVERY_BYTES } from "../consumer/index.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamConfig } from "../stream/config.ts";
 import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink, type PieceTaker } from "./archive.ts";
+import { restoreExtras } from "./extras.ts";
 import { StateText } from "./state-text.ts";
 
 /** The memory that metadata takes while it is decoded, as a multiple of its size. */
@@ -28,6 +29,7 @@ const STATE = record("StreamState", {
   last_seq: uint64,
   last_ts: optional(time),
   consumer_count: int64,
+  frond: text,
 });
 
 export function consumerFault(name: string, cause: unknown): MalformedError {
@@ -83,13 +85,13 @@ export class BackupLoader implements ArchiveSink {
   }
 
   #stateTaker(): PieceTaker {
-    const text = new StateText();
+    const state = new StateText();
     return (piece, isLast) => {
-      const before = text.size;
-      text.push(piece);
-      this.checkSize(0, text.size);
-      this.hold(DECODED_SIZE * (text.size - before));
-      if (isLast) this.#readState(text.finish());
+      const before = state.size;
+      state.push(piece);
+      this.checkSize(0, state.size);
+      this.hold(DECODED_SIZE * (state.size - before));
+      if (isLast) this.#readState(state.finish());
     };
   }
 
@@ -128,6 +130,7 @@ export class BackupLoader implements ArchiveSink {
     const lastTime = state.last_ts === ZERO_TIME ? null : parseTime(state.last_ts ?? "");
     if (lastTime !== null && !this.#store.has(state.last_seq)) this.#store.setLastTime(lastTime);
     this.#store.skipTo(state.last_seq);
+    restoreExtras(this.#store, this.#config, state.frond);
   }
 
   /** Charges memory to the restore, or returns it if `bytes` is negative. Throws if it does not fit. */

@@ -1,5 +1,5 @@
 /** Removes the deleted sequences from a stream's state. The list is not needed and may be very long. */
-import { detached, latin1 } from "../../core/index.ts";
+import { detached, latin1, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
 
 const OPEN_LIST = /("deleted":\s*\[)[\d,\s]*$/;
 /** Enough characters to hold the start of the list. */
@@ -24,8 +24,7 @@ export class StateText {
     this.#tail = detached(text.slice(-TAIL_LENGTH));
   }
 
-  /** The members that a restore reads are ASCII, so the text stays Latin-1. */
   finish(): string {
-    return withoutDeleted(this.#kept + this.#tail);
+    return withoutDeleted(latin1ToUtf8((this.#kept + this.#tail) as Latin1));
   }
 }

@@ -2,14 +2,16 @@
  * Decides what follows if an origin is no longer the stream that was copied, because it was restored or
  * recreated. Its identity only raises a doubt: `history.ts` decides by the times of its messages.
  *
- * - A source goes back, and copies the messages that are new.
+ * - A source goes back, and copies every message unless it can prove that it has copied it before.
  * - A mirror cannot store two messages with one sequence. It keeps its own, and stops until the origin has
  *   the newest of them again. If the origin is only behind, it may still be catching up with another stream.
  */
 import { type ApiError, apiError } from "../base/errors.ts";
+import type { MessageView } from "../store/index.ts";
 import { type Check, checkOrigin } from "./check.ts";
 import type { Stamp, Verdict } from "./history.ts";
 import type { Origin } from "./origin.ts";
+import { OwnCopies } from "./own-copies.ts";
 import { judge, type Position, returnTo } from "./position.ts";
 import { labelOf, type SourcingTarget } from "./target.ts";
 
@@ -20,16 +22,22 @@ const CAUSES = {
   behind: "ends before the mirror's last message",
 };
 
+/** `unproven`: it may be a repeat, but its copy is gone. `unsearched`: ask again after `OwnCopies.search`. */
+export type DeliveryVerdict = "copied" | "new" | "unproven" | "unsearched";
+
 export class Continuity {
+  readonly copies: OwnCopies;
   readonly #target: SourcingTarget;
   readonly #origin: Origin;
   readonly #position: Position;
   #failedChecks = 0;
+  #hasWarnedOfRepeats = false;
 
   constructor(target: SourcingTarget, origin: Origin, position: Position) {
     this.#target = target;
     this.#origin = origin;
     this.#position = position;
+    this.copies = new OwnCopies(target.store, origin);
     if (position.divergence !== "") target.setDiverged(true);
   }
 
@@ -61,6 +69,7 @@ export class Continuity {
       history,
       seq,
       goal,
+      times: position.times,
       judge: (message) => this.#judge(message),
     });
     this.#failedChecks = 0;
@@ -111,11 +120,21 @@ export class Continuity {
     returnTo(this.#target.store, position, 0);
   }
 
-  /** Judges a delivery. */
-  hasCopied(message: Stamp): boolean {
-    if (this.#judge(message) !== "copied") return false;
-    this.#position.history.isDoubted = false;
-    return true;
+  /** Judges a delivery whose sequence the follower has passed. `read` gives its message. */
+  judgeDelivery(stamp: Stamp, read: () => MessageView): DeliveryVerdict {
+    const { history, times } = this.#position;
+    if (this.#judge(stamp) !== "copied") return "new";
+    let isSame = this.#isMirror || history.isEnd(stamp) || times.matches(stamp);
+    if (isSame === null && !this.copies.covers(stamp.seq)) return "unsearched";
+    isSame ??= this.copies.compare(read());
+    if (isSame === true) history.isDoubted = false;
+    if (isSame !== null) return isSame ? "copied" : "new";
+    if (!this.#hasWarnedOfRepeats)
+      this.#warn(
+        `the origin has gone back to sequence ${stamp.seq}, whose copy is gone; messages may repeat`,
+      );
+    this.#hasWarnedOfRepeats = true;
+    return "unproven";
   }
 
   /** The origin delivers a new message at an old sequence. Returns whether the follower may store it. */

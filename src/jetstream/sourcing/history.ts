@@ -3,9 +3,9 @@
  * because an origin that is restored or recreated uses it again.
  *
  * Times ascend with the sequences until the origin's clock is set back, so the copies form a few spans.
- * A message was copied if it is an end of a span, or if it lies between both ends by sequence and by time.
- * That is wrong for a restored origin whose clock has gone back into a span. Only the time of each copy could
- * show it, and without those times the alternative is to copy the whole span again after every restore.
+ * A message was copied if it is an end of a span. One between both ends, by sequence and by time, is only
+ * likely to be: a restored origin's clock may have gone back into the span. A source therefore skips it
+ * only with a proof from `copy-times.ts` or `own-copies.ts`.
  */
 
 /** A message of the origin. `time` is in milliseconds with a fraction. */
@@ -46,7 +46,7 @@ export class History {
     history.isDoubted = isDoubted === 1;
     history.#untimed = untimed;
     history.#latest = latest;
-    while (rest.length >= NUMBERS_PER_SPAN) {
+    while (rest.length >= NUMBERS_PER_SPAN && history.#spans.length < MAX_SPANS) {
       const [first = 0, earliest = 0, last = 0, end = 0, isCut] = rest.splice(0, NUMBERS_PER_SPAN);
       history.#spans.push({ first, earliest, last, latest: end, isCut: isCut === 1 });
     }
@@ -70,6 +70,11 @@ export class History {
     return span.isCut
       ? { seq: span.first, time: span.earliest }
       : { seq: span.last, time: span.latest };
+  }
+
+  /** The sequences whose exact time is known. */
+  get ends(): number[] {
+    return this.#spans.flatMap(({ first, last, isCut }) => (isCut ? [first] : [first, last]));
   }
 
   /** HOT PATH. Records a copy, whose sequence must be above those of all spans. */

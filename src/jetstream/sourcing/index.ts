@@ -3,6 +3,8 @@ import type { Task } from "../../core/index.ts";
 import type { Stream } from "../stream/stream.ts";
 import { Sourcing } from "./sourcing.ts";
 
+export { restorePositions } from "./position.ts";
+
 /** Every stream gets one, because an update may add sources. */
 export function attachSourcing(stream: Stream): Task {
   const { name, host, bus, store, options, writer } = stream;

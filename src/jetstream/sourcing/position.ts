@@ -15,11 +15,14 @@ import {
   omitEmpty,
   type Task,
 } from "../../core/index.ts";
-import { millisOf } from "../base/time.ts";
+import { isValidName } from "../base/names.ts";
+import { millisOf, parseTime } from "../base/time.ts";
 import { SLICE_EFFORT } from "../base/worker.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
+import type { StreamSource } from "../stream/config.ts";
+import { CopyTimes } from "./copy-times.ts";
 import { History, type Stamp, type Verdict } from "./history.ts";
-import type { Origin } from "./origin.ts";
+import { Origin } from "./origin.ts";
 import type { SourcingTarget } from "./target.ts";
 
 const { int, readStruct, string, struct, uint64 } = json;
@@ -42,6 +45,8 @@ export interface Position {
   consumerKind: "durable" | "ephemeral" | "";
   /** It reaches beyond `seq` while a source looks through an origin that has gone back. */
   history: History;
+  /** Empty for a mirror, whose messages have the origin's times. */
+  times: CopyTimes;
   /** Why a mirror has stopped, as a check has found it; "" if it follows its origin. */
   divergence: "forked" | "behind" | "";
   /** The latest checkpoint that is known to be on the disk, and the one that waits for a sync. */
@@ -67,7 +72,12 @@ export function newPosition(seq: number, at: number): Position {
     consumerKind: "",
     divergence: "",
   } as const;
-  return { ...texts, ...settledAt(seq, at), history: History.parse(undefined, seq) };
+  return {
+    ...texts,
+    ...settledAt(seq, at),
+    history: History.parse(undefined, seq),
+    times: new CopyTimes(),
+  };
 }
 
 function settledAt(seq: number, at: number) {
@@ -128,8 +138,15 @@ const NOTE = struct("source position", {
 
 const noteKey = (key: string): string => `source ${key}`;
 
-export function savePosition(store: MessageStore, key: string, position: Position): void {
+/** `isFinal`: no further save may follow. */
+export function savePosition(
+  store: MessageStore,
+  key: string,
+  position: Position,
+  isFinal = false,
+): void {
   advanceCheckpoint(store, position);
+  position.times.save(store, key, isFinal || position.consumerKind === "durable");
   const { seq, identity, since, consumer, synced } = position;
   const written_at = store.lastSeq;
   const note = { version: VERSION, seq, identity, since, consumer, written_at, synced };
@@ -144,6 +161,37 @@ export function savePosition(store: MessageStore, key: string, position: Positio
 
 export function forgetPosition(store: MessageStore, key: string): void {
   store.setNote(noteKey(key), null);
+  CopyTimes.forget(store, key);
+}
+
+/** A source's key and notes, for a backup. */
+export function exportPosition(store: MessageStore, key: string, position: Position): string[] {
+  savePosition(store, key, position, true);
+  return [key, store.getNote(noteKey(key)) ?? "", ...CopyTimes.texts(store, key)];
+}
+
+/** Writes the results of `exportPosition` into a restored stream. Throws a `SyntaxError` if one is malformed. */
+export function restorePositions(
+  store: MessageStore,
+  sources: readonly StreamSource[],
+  exported: readonly (readonly string[])[],
+): void {
+  const keys = new Set(sources.map((config) => new Origin("source", config).key));
+  for (const [key = "", note = "", ...times] of exported) {
+    if (!keys.has(key)) continue;
+    const position = readNote(note)?.position;
+    // These texts become parts of subjects and headers.
+    const isSound =
+      position !== undefined &&
+      isValidName(position.consumer) &&
+      /^[!-~]{0,256}$/.test(position.identity) &&
+      (position.since === "" || parseTime(position.since) !== null);
+    if (!isSound) throw new SyntaxError("invalid position of a source");
+    returnTo(store, position, position.seq);
+    position.times = CopyTimes.parse(times);
+    position.times.markUnsaved();
+    savePosition(store, key, position, true);
+  }
 }
 
 /** Records a position that nats-server kept for the source with this `iname`. */
@@ -172,6 +220,7 @@ export function* loadPosition(
   const newest = yield* copies.find(origin, writtenAt);
   if (note === null && newest === undefined) return null;
   const position = note?.position ?? newPosition(newest?.seq ?? 0, store.lastSeq);
+  position.times = CopyTimes.parse(CopyTimes.texts(store, origin.key));
   position.seq = newest?.seq ?? position.seq;
   position.identity = newest?.identity || position.identity;
   if (newest !== undefined) {
@@ -237,6 +286,8 @@ interface Copy {
   readonly seq: number;
   readonly at: number;
   readonly identity: string;
+  /** The subject at the origin. Older headers lack it. */
+  readonly subject: string | undefined;
 }
 
 /** Finds the newest copy of each source. All sources of a stream share one backward scan. */
@@ -278,7 +329,7 @@ const keysOf = (origin: Origin): string[] => [
   ACK_PREFIX + origin.config.name,
 ];
 
-function isCopyOf({ key }: Copy, origin: Origin): boolean {
+export function isCopyOf({ key }: Copy, origin: Origin): boolean {
   return keysOf(origin).includes(key);
 }
 
@@ -290,7 +341,7 @@ function* copiesOf(store: MessageStore, origin: Origin, after: number): Generato
 }
 
 /** Yields null at intervals, so that a task can pause. */
-function* copiesBetween(
+export function* copiesBetween(
   store: MessageStore,
   after: number,
   through: number,
@@ -330,7 +381,7 @@ function readNote(text: string | null): { position: Position; writtenAt: number 
 }
 
 /** Reads every form of the header that nats-server has written. Older ones name only the stream. */
-function sourceOf(view: MessageView): Omit<Copy, "at"> | null {
+export function sourceOf(view: MessageView): Omit<Copy, "at"> | null {
   if (view.headerStart === view.headerEnd) return null;
   const value = getHeader(
     latin1(view.headerBytes, view.headerStart, view.headerEnd),
@@ -340,10 +391,10 @@ function sourceOf(view: MessageView): Omit<Copy, "at"> | null {
   const text = latin1ToUtf8(value);
   const isAckSubject = text.startsWith(ACK_PREFIX);
   const fields = text.split(isAckSubject ? "." : " ");
-  const [name = "", seq, filter, destination, , identity = ""] = isAckSubject
+  const [name = "", seq, filter, destination, subject, identity = ""] = isAckSubject
     ? [`${ACK_PREFIX}${fields[2]}`, fields[5]]
     : fields;
   if (!/^\d{1,15}$/.test(seq ?? "")) return null;
   const key = destination === undefined ? name : `${name} ${filter} ${destination}`;
-  return { key, seq: Number(seq), identity };
+  return { key, seq: Number(seq), identity, subject };
 }

@@ -5,6 +5,7 @@ import type { SourcingStatus } from "../stream/attachments.ts";
 import { Follower, FOLLOWER_EFFORT } from "./follower.ts";
 import { Origin } from "./origin.ts";
 import {
+  exportPosition,
   forgetPosition,
   loadPosition,
   NewestCopies,
@@ -84,7 +85,7 @@ export class Sourcing {
     for (const [key, follower] of this.#byKey) {
       this.#byKey.delete(key);
       follower.stop(isDeleted);
-      if (!isDeleted) follower.save();
+      if (!isDeleted) follower.save(true);
       yield;
     }
   }
@@ -97,6 +98,13 @@ export class Sourcing {
       mirror: isMirror ? infos[0] : undefined,
       sources: isMirror || infos.length === 0 ? undefined : infos,
     };
+  }
+
+  exportPositions(): string[][] {
+    const sources = this.#followers.filter(({ origin }) => origin.kind === "source");
+    return sources.map(({ origin, position }) =>
+      exportPosition(this.#target.store, origin.key, position),
+    );
   }
 
   status(): SourcingStatus[] {

@@ -3,9 +3,9 @@ import type { JsonObject, Latin1, Millis, Task, WallTime } from "../../core/inde
 
 /**
  * Why one message left the stream: an acknowledgement under interest or work-queue retention, the
- * API, a limit or expiry, or a rollup of its subject.
+ * API, a limit or expiry, or a rollup of its subject. A hidden message has expired, but may come back.
  */
-export type RemovalReason = "ack" | "delete" | "limits" | "rollup";
+export type RemovalReason = "ack" | "delete" | "limits" | "rollup" | "hidden";
 
 /**
  * The stream calls these methods in the middle of a change, so they only update the consumer's
@@ -39,6 +39,10 @@ export interface StreamConsumer {
   removed(seq: number, subject: Latin1, reason: RemovalReason): void;
   /** Many messages were removed at once. `filter` is empty unless the purge had one. */
   purged(filter: Latin1): void;
+  /** The stream has started, and may have messages again that it had hidden. */
+  deliverReturned(): void;
+  /** No hidden message can come back any more. */
+  hidingEnded(): void;
   /** The date has jumped. */
   clockSet(): void;
   /** The stream stops, or is deleted together with the consumer's data. */
@@ -54,6 +58,8 @@ export interface StreamSourcing {
   /** A leaf link of the account has come up. */
   linkUp(): void;
   status(): SourcingStatus[];
+  /** For a backup. */
+  exportPositions(): string[][];
   stop(isDeleted: boolean): Task;
 }
 

@@ -11,6 +11,8 @@ import type { StreamContext } from "./context.ts";
 
 interface PurgedStream extends StreamContext {
   readonly consumers: ReadonlyMap<string, StreamConsumer>;
+  readonly backups: ReadonlySet<(seq: number) => void>;
+  readonly expiry: { purged(filter: Latin1, below: number): void };
 }
 
 /** Set if the stream was purged before it had a message. */
@@ -25,6 +27,8 @@ interface PurgeOptions {
   readonly filter?: Latin1;
   readonly below?: number;
   readonly keep?: number;
+  /** A newer message replaces the purged ones. */
+  readonly isRollup?: boolean;
 }
 
 function* followedBy(task: Task, ended: () => void): Task {
@@ -67,7 +71,7 @@ export class BulkRemovals {
 
   /** Messages that are stored after this call stay. `done` receives the number of removed ones. */
   purge(
-    { filter = "", below = 0, keep = 0 }: PurgeOptions = {},
+    { filter = "", below = 0, keep = 0, isRollup = false }: PurgeOptions = {},
     done?: (count: number) => void,
   ): void {
     const { store } = this.#stream;
@@ -76,7 +80,7 @@ export class BulkRemovals {
     if ((filter === "" || filter === ">") && below > end && below <= MAX_FIRST_SEQ)
       store.skipTo(below - 1);
     if (filter === "" && below === 0 && keep === 0 && end === 1) store.setNote(PURGED_NOTE, "1");
-    this.add(this.#purge({ filter, below: end, keep }, done), filter.length);
+    this.add(this.#purge({ filter, below: end, keep, isRollup }, done), filter.length);
   }
 
   /** Removes the present messages that match the filter and pass the test. */
@@ -123,14 +127,19 @@ export class BulkRemovals {
     return this.#current !== undefined;
   }
 
-  *#purge({ filter, ...bounds }: Required<PurgeOptions>, done?: (count: number) => void): Task {
+  *#purge(
+    { filter, below, keep, isRollup }: Required<PurgeOptions>,
+    done?: (count: number) => void,
+  ): Task {
     const stream = this.#stream;
     const { store } = stream;
     this.isPurging = true;
-    const count = yield* store.purge({
-      filter: filter === "" ? null : store.filter([filter]),
-      ...bounds,
-    });
+    const set = filter === "" ? null : store.filter([filter]);
+    const tellBackups = (seq: number): void => stream.backups.forEach((backup) => backup(seq));
+    const removed = isRollup ? tellBackups : undefined;
+    const count = yield* store.purge({ filter: set, below, keep, removed });
+    if (store.hiddenCount > 0 && !stream.isStopped && (keep === 0 || count > 0))
+      stream.expiry.purged(filter, Math.min(below, store.nextSeq(set, 1) || below));
     stream.countUsage();
     const meter = new StepMeter();
     for (const consumer of stream.consumers.values()) {

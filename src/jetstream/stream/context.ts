@@ -1,11 +1,11 @@
 /** What the parts of a stream see of it. A part that needs another part extends this interface. */
 import type { Latin1 } from "../../core/index.ts";
+import type { LogClock } from "../../storage/index.ts";
 import type { AccountContext } from "../base/context.ts";
 import type { ApiError } from "../base/errors.ts";
 import type { MessageStore } from "../store/index.ts";
 import type { RemovalReason } from "./attachments.ts";
 import type { StreamConfig } from "./config.ts";
-import type { StreamClock } from "./stream-clock.ts";
 
 export interface StreamContext extends Pick<
   AccountContext,
@@ -15,7 +15,7 @@ export interface StreamContext extends Pick<
   readonly label: string;
   readonly config: StreamConfig;
   readonly store: MessageStore;
-  readonly clock: StreamClock;
+  readonly clock: LogClock;
   readonly account: AccountContext;
   readonly isStopped: boolean;
   /** All consumers store their state, so a start can repeat the removals of their acks. */

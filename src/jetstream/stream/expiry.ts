@@ -2,6 +2,7 @@
 import {
   formatDuration,
   getHeader,
+  type Latin1,
   latin1Bytes,
   type Millis,
   type Task,
@@ -19,7 +20,7 @@ import {
 } from "../store/index.ts";
 import type { SelfWritingStream } from "./context.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
-import { LateStart } from "./late-start.ts";
+import { type DelayingStream, ExpiryDelay } from "./expiry-delay.ts";
 import { headerText, parseTtl, readHeaders, TTL_NEVER } from "./publish/publication.ts";
 
 /** Messages that expire within this time of each other are removed together. */
@@ -30,27 +31,27 @@ const MAX_DELAY: Millis = 60_000;
 const RETRY_DELAY: Millis = 1000;
 
 export class Expiry {
-  readonly #stream: SelfWritingStream;
+  readonly #stream: SelfWritingStream & DelayingStream;
   readonly #timer: Timer;
   /** Replaced when the date jumps or the stream stops, which also ends the run in progress. */
   #ttls = new DeadlineHeap();
   /** The TTLs of the messages up to this sequence are not in the heap yet. */
   #unreadUpTo = 0;
-  /** All messages below this sequence have `Nats-TTL: never`, or are held. */
+  /** All messages below this sequence have `Nats-TTL: never`. */
   #ageCursor = 0;
   /** The date that the timer is set for. Minus infinity while a run is due or in progress. */
   #dueAt = Infinity;
   #maxAge: Millis = 0;
   #allowsTtl = false;
   #isRunning = false;
-  /** Set until the messages from before a late start have expired. */
-  #lateStart: LateStart | null = null;
+  /** Null after an ordinary start. */
+  #delay: ExpiryDelay | null = null;
   /** The number of messages that the present run has removed. */
   #removed = 0;
   /** Called after the next run. */
   readonly #waiters: (() => void)[] = [];
 
-  constructor(stream: SelfWritingStream) {
+  constructor(stream: SelfWritingStream & DelayingStream) {
     this.#stream = stream;
     this.#timer = stream.host.timer(() => stream.worker.start(this.#run()));
   }
@@ -59,44 +60,29 @@ export class Expiry {
     return this.#ttls.bytes;
   }
 
-  /** The messages up to this sequence stay for now, even if they have expired. */
-  get heldUpTo(): number {
-    return this.#lateStart?.heldUpTo ?? 0;
-  }
-
-  /** Whether messages are held because the date may be wrong. */
-  get isDelayed(): boolean {
-    return this.#lateStart?.isSuspect === true;
+  /** Whether a start over a day after the last message still delays deletions. */
+  get isDateSuspect(): boolean {
+    return this.#delay?.isSuspect === true;
   }
 
   /** Call it before `start` for a recovered stream. `downtime` is the age of the account's newest message. */
   recovered(downtime: Millis): void {
-    this.#lateStart = LateStart.detect(this.#stream, downtime, () => this.dateJumped());
+    this.#delay = ExpiryDelay.detect(this.#stream, downtime, () => this.#wakeAt(-Infinity));
   }
 
-  /** Whether a message has expired, and is still stored after a late start. */
-  isExpiredButKept(view: MessageView): boolean {
-    if (this.#lateStart === null) return false;
-    const { clock, config } = this.#stream;
-    const ttl = parseTtl(readHeaders(view).ttl);
-    const ownLimit = ttl > 0 && config.allow_msg_ttl ? ttl * 1000 : Infinity;
-    const age = clock.date() - clock.dateOf(view.seq, view.time);
-    return ttl !== TTL_NEVER && age >= Math.min(ownLimit, this.#maxAge || Infinity);
+  /** The messages below a sequence were purged or rolled up. `filter` is empty for all subjects. */
+  purged(filter: Latin1, below: number): void {
+    this.#delay?.purged(filter, below);
   }
 
-  /** Deletes a held message that has expired, without the delay. */
-  expireNow(view: MessageView): void {
-    this.#removeExpired(view);
-    this.#stream.warnRarely(
-      `Stream '${this.#stream.label}' has deleted an expired command that held up a new one`,
-    );
-  }
-
-  /** Reads the TTLs of stored messages, and removes what expired while the server was down. */
-  start(): Task {
+  /** Reads the TTLs of stored messages, and removes or hides what expired while the server was down. */
+  *start(): Task {
+    this.#delay?.repeatPurges();
     this.#forgetTtls();
     this.#maxAge = this.#stream.config.max_age / NANOS_PER_MILLI;
-    return withBlockingReads(this.#run());
+    yield* withBlockingReads(this.#run());
+    this.#delay?.logHiding();
+    if (this.#delay?.isOver === true) this.#delay.logDeletion(this.#removed);
   }
 
   /** Applies a changed `max_age` or `allow_msg_ttl`, and calls back when what has expired is removed. */
@@ -111,14 +97,14 @@ export class Expiry {
     this.#stream.worker.start(this.#run());
   }
 
-  dateJumped(): void {
-    this.#lateStart?.dateJumped();
+  dateJumped(jump: Millis): void {
+    this.#delay?.dateJumped(jump);
     this.#forgetTtls();
     this.#wakeAt(-Infinity);
   }
 
   stop(): void {
-    this.#lateStart?.stop();
+    this.#delay?.stop();
     this.#forgetTtls();
     this.#timer.clear();
     for (const done of this.#waiters.splice(0)) done();
@@ -162,18 +148,13 @@ export class Expiry {
     const now = clock.date();
     const ttls = this.#ttls;
     const view = new MessageView({ isTransient: true });
-    const { heldUpTo } = this;
-    if (this.#lateStart !== null) this.#ageCursor = heldUpTo + 1;
     this.#removed = 0;
     try {
       yield* this.#readTtls(ttls, view);
       if (this.#hasStaleTtls) yield* ttls.retain((seq) => store.has(seq));
       yield* this.#expireByTtl(ttls, now, view);
       const nextByAge = yield* this.#expireByAge(ttls, now, view);
-      if (heldUpTo === 0) {
-        this.#lateStart?.logExpiry(this.#removed);
-        this.#lateStart = null;
-      }
+      if (this.#delay?.isOver === true) yield* this.#markDeleted(this.#delay.unmarked);
       const isOutdated = ttls !== this.#ttls || this.#waiters.length > 0;
       this.#wakeAt(
         isOutdated
@@ -194,7 +175,7 @@ export class Expiry {
     const meter = new StepMeter();
     this.#unreadUpTo = 0;
     for (
-      let seq = store.nextSeq(null, this.heldUpTo + 1);
+      let seq = store.nextSeq(null, 1);
       seq !== 0 && seq <= last;
       seq = store.nextSeq(null, seq + 1)
     ) {
@@ -212,9 +193,9 @@ export class Expiry {
     const stream = this.#stream;
     const meter = new StepMeter();
     while (ttls === this.#ttls && ttls.next <= now) {
-      const seq = ttls.pop();
-      if (stream.config.subject_delete_marker_ttl <= 0) this.#remove(seq);
-      else if (yield* loadMessage(stream.store, seq, view)) this.#removeExpired(view);
+      const [dueAt, seq] = [ttls.next, ttls.pop()];
+      if (stream.config.subject_delete_marker_ttl <= 0) this.#remove(seq, dueAt);
+      else if (yield* loadMessage(stream.store, seq, view)) this.#removeExpired(view, dueAt);
       if (stream.store.has(seq)) ttls.push(now + RETRY_DELAY, seq);
       if (meter.isSpent()) yield;
     }
@@ -229,7 +210,7 @@ export class Expiry {
         const dueAt = stream.clock.dateOf(seq, view.time) + (this.#maxAge || Infinity);
         if (dueAt > now || ttls !== this.#ttls) return dueAt;
         if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) {
-          this.#removeExpired(view);
+          this.#removeExpired(view, dueAt);
           if (stream.store.has(seq)) return now + RETRY_DELAY;
         }
       } else if (stream.store.has(seq)) return now + RETRY_DELAY;
@@ -239,23 +220,42 @@ export class Expiry {
     return Infinity;
   }
 
-  #remove(seq: number): void {
-    if (this.#stream.remove(seq, "limits")) this.#removed++;
+  /** Returns whether the message was only hidden. */
+  #remove(seq: number, expiredAt: number): boolean {
+    const isHeld = this.#delay?.holds(seq, expiredAt) === true;
+    if (this.#stream.remove(seq, isHeld ? "hidden" : "limits")) this.#removed++;
+    return isHeld;
   }
 
   /** Removes a loaded message. The last one of its subject leaves a marker if so configured. */
-  #removeExpired(view: MessageView): void {
+  #removeExpired(view: MessageView, expiredAt: number): void {
     const stream = this.#stream;
     if (stream.isStopped) return;
-    this.#remove(view.seq);
+    const isHidden = this.#remove(view.seq, expiredAt);
+    if (stream.config.subject_delete_marker_ttl <= 0 || isMarker(headerText(view))) return;
+    // A marker would replace the message if that came back.
+    if (isHidden) this.#delay?.unmarked.set(view.subject(), view.seq);
+    else this.#markIfEmpty(latin1Bytes(view.subject()), view.seq);
+  }
+
+  *#markDeleted(unmarked: Map<Latin1, number>): Task {
+    const meter = new StepMeter();
+    for (const [subject, seq] of unmarked) {
+      unmarked.delete(subject);
+      this.#markIfEmpty(latin1Bytes(subject), seq);
+      if (meter.isSpent()) yield;
+    }
+  }
+
+  #markIfEmpty(subject: Uint8Array, expiredSeq: number): void {
+    const stream = this.#stream;
     const markerTtl = stream.config.subject_delete_marker_ttl;
-    if (markerTtl <= 0 || isMarker(headerText(view))) return;
-    if (stream.store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd) !== 0)
-      return;
+    if (stream.isStopped || markerTtl <= 0) return;
+    if (stream.store.findSubject(subject, 0, subject.length) !== 0) return;
     const ttl = formatDuration(Math.floor(markerTtl / NANOS_PER_MILLI / 1000) * 1000);
     const lines = `Nats-Marker-Reason: MaxAge\r\nNats-TTL: ${ttl}\r\nNats-Rollup: sub\r\n\r\n`;
     const header = latin1Bytes(VERSION_LINE + lines);
-    stream.writer.storeOwn(latin1Bytes(view.subject()), header, new Uint8Array(0), view.seq);
+    stream.writer.storeOwn(subject, header, new Uint8Array(0), expiredSeq);
   }
 }
 

@@ -6,28 +6,13 @@ import { parseTime } from "../base/time.ts";
 import type { MessageStore } from "../store/index.ts";
 import type { StreamMeta } from "./meta.ts";
 
-export class StreamClock extends LogClock {
-  /** Makes the messages up to `seq` younger. Call it after a jump, when every message is in an epoch. */
-  reduceAges(seq: number, time: Millis): void {
-    const earlier = [
-      ...this.epochs.filter(([last]) => last < seq),
-      [seq, this.shiftOf(seq)] as const,
-    ];
-    this.epochs = [
-      ...earlier.map(([last, shift]) => [last, shift + time] as const),
-      ...this.epochs.filter(([last]) => last > seq),
-    ];
-    this.saveDate(-Infinity);
-  }
-}
-
 /** `changed` is called in the middle of other work, when the date has jumped. */
 export function openClock(
   store: MessageStore,
   host: Host,
   meta: StreamMeta,
-  changed: () => void,
-): StreamClock {
+  changed: (jump: Millis) => void,
+): LogClock {
   const hasJumps = LogClock.isSavedIn(store);
   // After a jump, a time means nothing without its sequence, which `lastTime` does not have.
   const seq = hasJumps ? store.previousSeq(null, store.lastSeq) : store.lastSeq;
@@ -35,5 +20,5 @@ export function openClock(
   // The messages of a mirror have the dates of another server.
   const own = meta.config.mirror === undefined ? last : null;
   const known = own ?? (hasJumps ? null : parseTime(meta.created));
-  return new StreamClock(store, host, { newest: known && { seq, time: known.time }, changed });
+  return new LogClock(store, host, { newest: known && { seq, time: known.time }, changed });
 }

@@ -38,7 +38,7 @@ export class LogReader implements ReadSource {
     if (offset === segment.size) this.#encoder.closePack();
     this.#canWait = wake !== null;
     try {
-      if (this.#cache.read(segment, offset, seq, length, into)) return "read";
+      if (this.#cache.read(segment, offset, seq, Math.max(length, 0), into)) return "read";
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       this.#background.report(error);

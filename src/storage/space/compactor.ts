@@ -120,7 +120,8 @@ export class Compactor {
     let removedUpTo = 0;
     for (const [i, segment] of this.#state.index.segments.slice(0, -1).entries()) {
       const isUnused = segment.live === 0 && segment.lowestRemoved > removedUpTo;
-      if (isUnused && mayDrop(segment, i === unused.length)) unused.push(segment);
+      const mayGo = isUnused && !this.#state.keeps(segment);
+      if (mayGo && mayDrop(segment, i === unused.length)) unused.push(segment);
       else if (segment.live < segment.count) removedUpTo = segment.last;
     }
     return unused;
@@ -139,7 +140,7 @@ export class Compactor {
     const { index } = this.#state;
     if (this.#findUnused().length > 0) yield (done) => this.#log.recordDeferred(done);
     if (unwritten.hasChanged) yield* unwritten.save();
-    const floor = index.count === 0 ? Infinity : unwritten.savedFloor;
+    const floor = this.#state.isEmpty ? Infinity : unwritten.savedFloor;
     // This file has the newest notes. The mark can stand in for it only if no older file remains.
     const newest = index.segments.findLast((segment) => segment.written > 0);
     const unused = this.#findUnused((segment, isOldest) => {
@@ -156,7 +157,7 @@ export class Compactor {
   /** Frees the memory of unwritten segments before any disk operation, because those may fail. */
   *#dropFromFailingQueue(): Steps {
     const { segments } = this.#state.index;
-    const unused = segments.slice(0, -1).filter((segment) => segment.live === 0);
+    const unused = segments.slice(0, -1).filter((one) => one.live === 0 && !this.#state.keeps(one));
     for (const { lowestRemoved, id } of unused) {
       // Without this segment's REMOVE frames, only a rewrite removes those records for good.
       for (const older of segments) {
@@ -215,6 +216,7 @@ export class Compactor {
     const ratio = this.isUrgent ? MAX_GARBAGE_WHEN_URGENT : MAX_GARBAGE;
     const isHeld = (segment: Segment): boolean => this.#state.retention?.holds(segment) === true;
     const isWasteful = (segment: Segment): boolean => {
+      if (this.#state.keeps(segment)) return false;
       if (!segment.isStale && isHeld(segment)) return false;
       // The head of a queue or of a log with limits will be deleted whole, without copying.
       const isHead = segment === sealed[0] && segment.firstLive === segment.count - segment.live;
@@ -228,6 +230,7 @@ export class Compactor {
     let bytes = (sealed[from] as Segment).liveBytes;
     const joins = (segment: Segment | undefined): boolean => {
       if (segment === undefined || bytes + segment.liveBytes > limit) return false;
+      if (this.#state.keeps(segment)) return false;
       if ((segment.liveBytes > limit / 8 || isHeld(segment)) && !isWasteful(segment)) return false;
       bytes += segment.liveBytes;
       return true;
@@ -253,6 +256,11 @@ export class Compactor {
       yield (done) => disk.sync(temporary, done);
       yield (done) => this.#log.sync(done);
       this.#checkRunning();
+      // Records that were hidden or kept during the copy may be missing from it.
+      if (sources.some((source) => state.keeps(source))) {
+        for (const source of wasStale) source.isStale = true;
+        return yield (done) => disk.remove(temporary, done);
+      }
       copy.eachMissing((seq, source) => this.#log.lose(seq, source));
       copy.catchUp();
       disk.rename(temporary, copy.target.path);

@@ -99,8 +99,8 @@ export class UnwrittenRemovals {
 
 /** On a disk that cannot even overwrite the mark, only this keeps removed records from returning. */
 export function* deleteEmptyQueue(state: LogState, abandon: (done: () => void) => void): Steps {
-  const { disk, index, options } = state;
-  if (options.isQueue !== true || index.count > 0) return;
+  const { disk, options } = state;
+  if (options.isQueue !== true || !state.isEmpty) return;
   // A retried write would create a deleted file again.
   yield (done) => abandon(() => done(null));
   for (const name of [MARK_FILE, ...disk.list(options.folder).filter(isSegmentName).sort()])

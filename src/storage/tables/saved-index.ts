@@ -163,6 +163,14 @@ export class SavedIndex implements IndexKeeper {
     this.#isOutdated = true;
   }
 
+  /** Makes the checkpoint unusable at once. */
+  discard(): void {
+    if (this.#savedSeq === 0) return;
+    this.invalidate(0);
+    this.#savedSeq = 0;
+    this.outdate();
+  }
+
   /** Makes the next upkeep erase a name from the checkpoint. */
   erase(name: string): void {
     if (this.#tablesIfUsed !== null) this.#erased.add(name);
@@ -410,7 +418,8 @@ export class SavedIndex implements IndexKeeper {
 
   #nextAction(isClosing: boolean): "save" | "delete" | null {
     const exists = this.#saved.size > 0;
-    if (!this.#isLarge || this.#needsScan) return exists ? "delete" : null;
+    const isSmall = !this.#isLarge && this.#state.hidden === null;
+    if (isSmall || this.#needsScan) return exists ? "delete" : null;
     const size = this.#savedBytes + this.#owner.stateBytes;
     const limit = Math.max(
       MAX_REPLAYED_SEGMENTS * this.#state.segmentBytes,
@@ -420,7 +429,8 @@ export class SavedIndex implements IndexKeeper {
     const isDue = isClosing
       ? mustGo || this.#version() !== this.#savedVersion
       : (mustGo ? this.#liveBytes : this.#replayBytes()) >= limit;
-    if (isDue && this.#log.failure === null && this.#hasRoomToSave(size)) return "save";
+    const canSave = this.#log.failure === null && this.#state.hidden === null;
+    if (isDue && canSave && this.#hasRoomToSave(size)) return "save";
     return mustGo ? "delete" : null;
   }
 
@@ -445,6 +455,8 @@ export class SavedIndex implements IndexKeeper {
       for (const segment of this.#unpaged().slice(0, 1)) tables.pageOut(segment);
       yield pause;
     }
+    // A checkpoint would make the removal of hidden records permanent.
+    if (state.hidden !== null) return;
     for (const segment of this.#unpaged()) tables.pageOut(segment);
     this.#setCacheShare(HOT_ROW_BYTES * this.#owner.hotRows);
     const { disk, index, lastSeq } = state;

@@ -132,10 +132,10 @@ for (const line of [
   });
 
 for (const [name, settings, kept] of [
-  ["with frond.expiry_delay", frondBlock(), 1],
-  ["without it", without("expiry_delay"), 0],
+  ["by default", without("expiry_delay"), 1],
+  ["without a delay", 'server_metadata { "frond.expiry_delay": "0" }', 0],
 ] as const)
-  test(`a start 40 days later keeps ${kept} expired messages ${name}`, async (t) => {
+  test(`a corrected date brings back ${kept} expired messages ${name}`, async (t) => {
     const config = `jetstream {}\n${slowDisk(t).store}\n${settings}`;
     const log: string[] = [];
     const boot = () =>
@@ -146,10 +146,14 @@ for (const [name, settings, kept] of [
     client.publish("T", "reading");
     await run(SECOND);
     await stopAll([first], log);
-    const later = Date.now() + 40 * DAY - clock.now;
+    let later = Date.now() + 40 * DAY - clock.now;
     t.mock.method(Date, "now", () => Math.floor(later + clock.now));
     const second = await boot();
     await run(SECOND);
-    equal((await new Client(second).api("STREAM.INFO.T")).state.messages, kept);
+    const count = async () => (await new Client(second).api("STREAM.INFO.T")).state.messages;
+    equal(await count(), 0);
+    later -= 40 * DAY;
+    await run(MINUTE);
+    equal(await count(), kept);
     await stopAll([second], log);
   });

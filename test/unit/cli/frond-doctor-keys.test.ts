@@ -21,7 +21,7 @@ const LOGIN =
   'authorization { users: [{ user: a, password: p, permissions { publish: "fleet.status.a" } }] }\n';
 const HUB = SERVER + LOGIN;
 const DEVICE = 'leafnodes { remotes: [{ url: "nats://a:p@localhost:7422", fleet: true }] }\n';
-const ALL = ["note frond.expiry_delay", "note frond.sync_delay", "warning frond.confine"];
+const ALL = ["note frond.sync_delay", "warning frond.confine"];
 const INTERVAL = `${HUB}jetstream { sync_interval: 5s }\n`;
 
 const findings = (files: string[], ofNats: string[] = []) =>
@@ -38,19 +38,16 @@ test("a hub is advised if it has a device's login, or if a device dials it", () 
 });
 
 test("only a hub with a sync interval is advised to sync", () => {
-  deepEqual(advised(INTERVAL), [
-    "note frond.expiry_delay",
-    "warning frond.confine",
-    "warning frond.sync",
-  ]);
+  deepEqual(advised(INTERVAL), ["warning frond.confine", "warning frond.sync"]);
   ok(!advised(`${HUB}jetstream { sync_interval: always }`).includes("warning frond.sync"));
 });
 
 test("a key with any value, in any letter case, gets no advice", () => {
   deepEqual(advised(HUB + frondBlock()), []);
-  deepEqual(advised(`${HUB}server_metadata { "Frond.Sync": "interval", "frond.confine": "off" }`), [
-    "note frond.expiry_delay",
-  ]);
+  deepEqual(
+    advised(`${HUB}server_metadata { "Frond.Sync": "interval", "frond.confine": "off" }`),
+    [],
+  );
 });
 
 test("a delay for syncs is advised only to a hub that syncs before it acknowledges", () => {

@@ -12,16 +12,16 @@ import { load } from "./host.ts";
 const DEFAULTS = frondSettings({ serverMetadata: {} });
 
 test("a file and a program set them in any letter case", () => {
-  const serverMetadata = { "Frond.Sync": " ALWAYS", "frond.expiry_delay": "10m", rack: "7" };
+  const serverMetadata = { "Frond.Sync": " ALWAYS", "frond.expiry_delay": "1m", rack: "7" };
   for (const { options, origin } of [
     load(`server_metadata ${JSON.stringify(serverMetadata)}`),
     optionsFromObject({ serverMetadata }),
   ]) {
-    assert.deepEqual(frondSettings(options), { ...DEFAULTS, sync: "always", expiryDelay: 600_000 });
+    assert.deepEqual(frondSettings(options), { ...DEFAULTS, sync: "always", expiryDelay: 60_000 });
     assert.deepEqual(options.serverMetadata, serverMetadata);
     assert.deepEqual(mistakeWarnings(origin.places), []);
   }
-  assert.deepEqual([DEFAULTS.sync, DEFAULTS.expiryDelay], ["auto", 0]);
+  assert.deepEqual([DEFAULTS.sync, DEFAULTS.expiryDelay], ["auto", 600_000]);
 });
 
 test("each documented example is valid, and differs from the default", () => {

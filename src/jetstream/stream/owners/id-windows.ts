@@ -62,7 +62,7 @@ export class OwnerWindows {
   add(id: Latin1, view: MessageView): void {
     const window = this.windowOf(view) ?? this.#open(this.#names.of(view));
     const before = window.bytes;
-    window.add(id, view.seq, view.time);
+    window.add(id, view);
     if ((this.#uncharged += window.bytes - before) < UNIT_BYTES) return;
     this.#charge();
     if (isShort(this.#memory)) this.#makeRoom();

@@ -1,18 +1,24 @@
-/** HOT PATH. Message ids in the order of their arrival, each with its sequence and time. */
+/**
+ * HOT PATH. Message ids in the order of their arrival, each with its sequence and time. No publisher
+ * has chosen an id that a spool has generated, so such an id counts only together with its subject.
+ */
 import {
   effort,
   type HashKey,
+  hashBytes,
   hashStep,
   latin1,
   type Latin1,
   latin1Bytes,
   sha256,
 } from "../../../core/index.ts";
+import type { MessageView } from "../../store/index.ts";
+import { sequenceOf } from "../spool-ids/spool-ids.ts";
 import { PositionTable } from "./position-table.ts";
 
 /** A longer id is kept as its SHA-256 digest. */
 const MAX_PLAIN_LENGTH = 256;
-/** An estimate for an id besides its text: the string's header, a table slot and three list slots. */
+/** An estimate for an id besides its text: the string's header, a table slot and four list slots. */
 const ID_OVERHEAD = 96;
 /** Growing one table or list of millions of ids would block the thread, so both are split. */
 const LARGE_WINDOW: Layout = { tableBits: 6, chunkBits: 12 };
@@ -28,6 +34,8 @@ interface Layout {
 
 interface Chunk {
   readonly keys: string[];
+  /** A keyed hash of the subject, or 0 if the id counts for all subjects. */
+  readonly scopes: number[];
   readonly seqs: number[];
   readonly times: number[];
 }
@@ -71,6 +79,8 @@ export class IdWindow {
   #hashKey: HashKey | (() => number);
   /** The last key that was hashed. */
   #key: string | null = null;
+  #keyHash = 0;
+  /** That of the last key together with its scope. */
   #hash = 0;
   readonly #chunks: Chunk[] = [];
   /** The position of the first chunk, and the index in it of the oldest id. */
@@ -84,8 +94,8 @@ export class IdWindow {
     this.#chunkMask = (1 << chunkBits) - 1;
   }
 
-  find(id: Latin1): boolean {
-    const index = this.#indexOf(keyOf(id));
+  find(id: Latin1, view: MessageView): boolean {
+    const index = this.#indexOf(keyOf(id), this.#scopeOf(id, view));
     return index >= 0 && this.#read(index);
   }
 
@@ -93,28 +103,31 @@ export class IdWindow {
     return this.size > 0 && this.#read(this.#head);
   }
 
-  add(id: Latin1, seq: number, time: number): void {
+  add(id: Latin1, view: MessageView): void {
     const key = keyOf(id);
-    if (this.#indexOf(key) >= 0) this.#table.removeFound();
+    const scope = this.#scopeOf(id, view);
+    if (this.#indexOf(key, scope) >= 0) this.#table.removeFound();
     const index = this.#head + this.size++;
     const chunk = (this.#chunks[index >> this.#chunkBits] ??= {
       keys: [],
+      scopes: [],
       seqs: [],
       times: [],
     });
     this.#table.add(this.#hash, (this.#base + index) & POSITION_MASK);
     chunk.keys.push(key);
-    chunk.seqs.push(seq);
-    chunk.times.push(time);
+    chunk.scopes.push(scope);
+    chunk.seqs.push(view.seq);
+    chunk.times.push(view.time);
     this.bytes += ID_OVERHEAD + key.length;
   }
 
   /** The window must not be empty. */
   evictOldest(): void {
-    const { keys } = this.#chunks[0] as Chunk;
+    const { keys, scopes } = this.#chunks[0] as Chunk;
     const key = keys[this.#head] as string;
     // The id may have been used again since it left the window.
-    if (this.#indexOf(key) === this.#head) this.#table.removeFound();
+    if (this.#indexOf(key, scopes[this.#head] as number) === this.#head) this.#table.removeFound();
     keys[this.#head++] = "";
     this.bytes -= ID_OVERHEAD + key.length;
     effort.steps += 4;
@@ -130,15 +143,26 @@ export class IdWindow {
     return (this.#positions[this.#hash >>> this.#tableShift] ??= new PositionTable());
   }
 
-  /** The index of a key in the chunks, or -1. */
-  #indexOf(key: string): number {
+  get #seed(): HashKey {
     if (typeof this.#hashKey === "function") this.#hashKey = newHashKey(this.#hashKey);
-    if (key !== this.#key) this.#hash = hashOf(this.#hashKey, (this.#key = key));
+    return this.#hashKey;
+  }
+
+  #scopeOf(id: Latin1, view: MessageView): number {
+    if (sequenceOf(id) === 0) return 0;
+    return hashBytes(this.#seed, view.subjectBytes, view.subjectStart, view.subjectEnd);
+  }
+
+  /** The index of a key in the chunks, or -1. */
+  #indexOf(key: string, scope: number): number {
+    if (key !== this.#key) this.#keyHash = hashOf(this.#seed, (this.#key = key));
+    this.#hash = this.#keyHash ^ scope;
     const table = this.#table;
     for (let position = table.first(this.#hash); position >= 0; position = table.next(this.#hash)) {
       const index = (position - this.#base) & POSITION_MASK;
-      const { keys } = this.#chunks[index >> this.#chunkBits] as Chunk;
-      if (keys[index & this.#chunkMask] === key) return index;
+      const { keys, scopes } = this.#chunks[index >> this.#chunkBits] as Chunk;
+      const at = index & this.#chunkMask;
+      if (keys[at] === key && scopes[at] === scope) return index;
     }
     return -1;
   }

@@ -9,10 +9,10 @@ import { messageOf, type Latin1, type Millis, utf8Bytes } from "../../../core/in
 import { textOf } from "../../../storage/index.ts";
 import type { Timer } from "../../base/host.ts";
 import type { Work } from "../../base/worker.ts";
-import type { Journal, MessageView } from "../../store/index.ts";
+import type { Journal, MessageStore, MessageView } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
 import type { Run, Runs } from "./runs.ts";
-import type { SetChange } from "./sequence-set.ts";
+import { areEntries, type SetChange } from "./sequence-set.ts";
 
 /** The name of the log, and of the stream's note that says from which sequence on it applies. */
 const NAME = "spool-ids";
@@ -36,6 +36,37 @@ interface Saved {
 }
 
 export const hasJournal = ({ store }: StreamContext): boolean => store.getNote(NAME) !== null;
+
+export const exportRun = ({ key, sender, seq, time, pause, sequences }: Run): string =>
+  JSON.stringify([key, sender, seq, time, pause, 0, sequences.entries] satisfies SavedRun);
+
+/** Writes the results of `exportRun` into a restored stream. Throws a `SyntaxError` if one is malformed. */
+export function restoreJournal(store: MessageStore, texts: readonly string[]): void {
+  if (texts.length === 0) return;
+  const runs = texts.map((text) => parseRun(text, store.lastSeq));
+  const saved: Saved = { version: VERSION, seq: store.lastSeq, time: null, lost: 0, runs };
+  store.openJournal(NAME).replace(utf8Bytes(JSON.stringify(saved)));
+  store.setNote(NAME, String(store.lastSeq + 1));
+}
+
+function parseRun(text: string, lastSeq: number): SavedRun {
+  const run: unknown = JSON.parse(text);
+  const [key, sender, seq, time, pause, from, entries] = (Array.isArray(run)
+    ? run
+    : []) as unknown as SavedRun;
+  const numbers =
+    pause === null ? [seq, time] : [seq, time, pause?.seq, pause?.time, pause?.highest];
+  const hasNames = typeof key === "string" && typeof sender === "string";
+  if (
+    hasNames &&
+    numbers.every(Number.isFinite) &&
+    seq <= lastSeq &&
+    from === 0 &&
+    areEntries(entries)
+  )
+    return [key, sender, seq, time, pause, from, entries];
+  throw new SyntaxError("invalid IDs of a spool");
+}
 
 export class RunJournal {
   /** Set while the stream's messages are being read, when a record would claim too much. */

@@ -11,6 +11,17 @@ const [LAST, BITS, STRIDE] = [1, 2, 3];
 /** Replaces all words from `from` on. */
 export type SetChange = readonly [from: number, entries: readonly number[]];
 
+/** Whether a list from outside has the form of `SequenceSet.entries`. */
+export function areEntries(list: unknown): boolean {
+  if (!Array.isArray(list) || list.length % STRIDE !== 0) return false;
+  const numbers = list as number[];
+  return numbers.every((value, at) => {
+    if (!Number.isSafeInteger(value) || value < 0) return false;
+    if (at % STRIDE === BITS) return value > 0 && value <= FULL;
+    return at % STRIDE === LAST ? value >= (numbers[at - 1] ?? 0) : value > (numbers[at - 2] ?? -1);
+  });
+}
+
 export class SequenceSet {
   #entries: number[] = [];
   /** The lowest word that has changed since `takeChange`. */
@@ -19,6 +30,10 @@ export class SequenceSet {
   /** The number of entries. */
   get size(): number {
     return this.#entries.length / STRIDE;
+  }
+
+  get entries(): readonly number[] {
+    return this.#entries;
   }
 
   /** No higher sequence is in the set. */

@@ -20,7 +20,7 @@ import type { MessageView } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
 import type { OwnerNames } from "../owners/names.ts";
 import type { Publication } from "../publish/publication.ts";
-import { hasJournal, RunJournal } from "./journal.ts";
+import { exportRun, hasJournal, RunJournal } from "./journal.ts";
 import { type Run, Runs, type Stored } from "./runs.ts";
 
 const [FIRST_CHARACTER, ZERO] = [GENERATED_ID.charCodeAt(0), 48];
@@ -111,6 +111,10 @@ export class SpoolIds {
     if (this.#runs === null) return;
     if (view.seq > this.#lastSeq) this.#lastSeq = view.seq;
     this.#journal?.count(view);
+  }
+
+  export(): string[] {
+    return [...(this.#runs?.byKey.values() ?? [])].sort((a, b) => b.seq - a.seq).map(exportRun);
   }
 
   stop(): void {

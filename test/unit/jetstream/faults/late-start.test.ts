@@ -1,7 +1,7 @@
 /** A start whose date is far ahead, because the server was off or because its clock is wrong. */
-import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Harness } from "../harness.ts";
+import { Harness, type HarnessOptions, type Loose } from "../harness.ts";
 
 const [MINUTE, DAY] = [60_000, 86_400_000];
 const isWarned = (h: Harness): boolean =>
@@ -24,7 +24,7 @@ function startLate(days: number, expiryDelay = 10 * MINUTE): Harness {
   return h;
 }
 
-test("without the setting, the start deletes what has expired, and logs that", () => {
+test("without a delay, the start deletes what has expired, and logs that", () => {
   const h = startLate(40, 0);
   deepEqual(h.seqs(), []);
   match(
@@ -33,24 +33,26 @@ test("without the setting, the start deletes what has expired, and logs that", (
   );
 });
 
-test("a start within a day delays nothing", () => {
+test("a start within a day gives no warning", () => {
   const h = startLate(0.9);
   doesNotMatch(h.clock.lines.join("\n"), /warn/);
   equal(isWarned(h), false);
 });
 
-test("old messages stay for the delay, undelivered, while new ones expire as usual", () => {
+test("old messages are hidden at once and deleted after the delay, while new ones expire as usual", () => {
   const h = startLate(40);
   const got = h.subscribe("device");
   h.advance(5 * MINUTE);
   got.close();
   h.publish("s.a", "three", { "Nats-TTL": "1m" });
   h.advance(4 * MINUTE);
-  deepEqual([h.seqs(), got.length, isWarned(h)], [[1, 2], 0, true]);
-  const later = h.subscribe("device");
+  deepEqual([h.seqs(), got.length, isWarned(h)], [[], 0, true]);
+  match(h.clock.lines.join("\n"), /hides 2 expired messages, and will delete them in 10m/);
   h.advance(2 * MINUTE);
-  deepEqual([h.seqs(), later.length, isWarned(h)], [[], 0, false]);
+  equal(isWarned(h), false);
   match(h.clock.lines.join("\n"), /has deleted 2 expired messages/);
+  h.restart({ kill: true, downFor: -40 * DAY });
+  deepEqual(h.seqs(), []);
 });
 
 test("expired commands do not hold up a new one", () => {
@@ -78,13 +80,13 @@ const CORRECTIONS: Record<string, (h: Harness) => void> = {
   },
 };
 
-for (const [when, correct] of Object.entries(CORRECTIONS))
+for (const [when, setBack] of Object.entries(CORRECTIONS))
   for (const fresh of [[], [3]])
     test(`a correction ${when} restores the true ages, beside ${fresh.length} new messages`, () => {
       const h = startLate(40.5);
       if (fresh.length > 0) h.publish("s.a", "three");
       h.advance(5 * MINUTE);
-      correct(h);
+      setBack(h);
       equal(isWarned(h), false);
       const got = h.subscribe("device");
       h.advance(1000);
@@ -108,7 +110,153 @@ test("a note of version 1 continues the delay", () => {
   h.updateStream({ description: "saves the note" });
   h.restart();
   h.updateStream({ max_age: 1e9, duplicate_window: 1e9 });
-  deepEqual(h.seqs(), [1, 2]);
+  deepEqual([h.seqs(), h.api("STREAM.INFO.S").expiry_delayed], [[], true]);
   h.advance(11 * MINUTE);
-  deepEqual(h.seqs(), []);
+  equal(h.api("STREAM.INFO.S").expiry_delayed, undefined);
 });
+
+/** A stream with these subjects, one message each, and then a start 40 days later. */
+function hidden(
+  config: Loose,
+  keys: string,
+  before = (_: Harness) => {},
+  options: HarnessOptions = {},
+): Harness {
+  const h = new Harness(options);
+  h.addStream({ max_age: 30 * DAY * 1e6, allow_direct: true, ...config });
+  for (const key of keys) h.publish(`s.${key}`, key);
+  before(h);
+  h.restart({ downFor: 40 * DAY });
+  return h;
+}
+
+function correct(h: Harness): void {
+  h.setClock(-40 * DAY);
+  h.advance(100);
+}
+
+const bodies = (h: Harness): string =>
+  h
+    .messages()
+    .map(({ body }) => body)
+    .join("");
+const addWorker = (h: Harness, name = "W"): Loose =>
+  h.api(`CONSUMER.CREATE.S.${name}`, {
+    stream_name: "S",
+    config: { durable_name: name, ack_policy: "explicit" },
+  });
+
+/** Fetches and acknowledges what the consumer has. */
+function work(h: Harness, name = "W"): string {
+  const got = h.requestMany(`$JS.API.CONSUMER.MSG.NEXT.S.${name}`, { batch: 99, no_wait: true });
+  for (const { reply } of got) if (reply !== "") h.request(reply);
+  return got.map(({ body }) => body).join("");
+}
+
+test("no reader sees a hidden key, and a key that is created meanwhile keeps its new value", () => {
+  const h = hidden({ max_msgs_per_subject: 1, discard: "new", max_msgs: 2 }, "ab");
+  const { messages, bytes, first_seq, num_subjects } = h.state();
+  deepEqual([messages, bytes, first_seq, num_subjects], [0, 0, 3, undefined]);
+  match(h.request("$JS.API.DIRECT.GET.S.s.a").status, /^404/);
+  equal(addWorker(h).num_pending, 0);
+  equal(h.publish("s.a", "A", { "Nats-Expected-Last-Subject-Sequence": 0 }).seq, 3);
+  correct(h);
+  deepEqual([bodies(h), work(h)], ["bA", "bA"]);
+});
+
+for (const retention of ["workqueue", "interest"])
+  for (const kill of [false, true])
+    test(`a ${retention} consumer gets the messages that it has missed${kill ? ", also after a kill" : ""}`, () => {
+      const h = hidden({ retention }, "", (early) => {
+        addWorker(early);
+        for (const key of "abc") early.publish(`s.${key}`, key);
+        early.request("$JS.API.CONSUMER.MSG.NEXT.S.W");
+      });
+      h.publish("s.d", "d");
+      equal(work(h), "d");
+      if (kill) h.restart({ kill });
+      correct(h);
+      deepEqual([work(h), bodies(h)], ["abc", ""]);
+    });
+
+test("a consumer gets nothing again after a real downtime", () => {
+  const h = hidden({}, "ab", addWorker);
+  h.publish("s.c", "c");
+  equal(work(h), "c");
+  h.restart();
+  h.advance(11 * MINUTE);
+  h.restart();
+  equal(work(h), "");
+});
+
+test("a date that is only hours ahead deletes nothing either", () => {
+  const h = new Harness();
+  h.addStream({ max_age: 60 * MINUTE * 1e6 });
+  h.publish("s.a", "a");
+  h.restart({ downFor: 120 * MINUTE });
+  equal(bodies(h), "");
+  h.setClock(-120 * MINUTE);
+  h.advance(100);
+  equal(bodies(h), "a");
+});
+
+test("a purge or a rollup also applies to hidden messages", () => {
+  const h = hidden({ allow_rollup_hdrs: true }, "abc");
+  h.api("STREAM.PURGE.S", { filter: "s.a" });
+  h.publish("s.b", "B", { "Nats-Rollup": "sub" });
+  correct(h);
+  equal(bodies(h), "cB");
+  const all = hidden({}, "abc");
+  all.api("STREAM.PURGE.S");
+  correct(all);
+  equal(bodies(all), "");
+});
+
+test("a delete marker waits until its message is deleted", () => {
+  const config = { max_msgs_per_subject: 1, subject_delete_marker_ttl: 3600e9 };
+  const [wrong, late] = [hidden(config, "a"), hidden(config, "a")];
+  correct(wrong);
+  equal(bodies(wrong), "a");
+  late.advance(11 * MINUTE);
+  deepEqual(
+    late.messages().map(({ headers }) => headers["Nats-Marker-Reason"]),
+    ["MaxAge"],
+  );
+});
+
+test("a machine that never runs as long as the delay still deletes what has expired", () => {
+  const h = hidden({}, "ab");
+  h.restart({ downFor: DAY });
+  h.restart({ downFor: -41 * DAY });
+  equal(bodies(h), "");
+});
+
+for (const withTtls of [false, true])
+  for (const end of ["a correction", "a kill", "a stop", "the delay"])
+    test(`a large stream ${withTtls ? "with TTLs " : ""}keeps its hidden messages until ${end}`, () => {
+      const fill = (h: Harness, ttlOf: (i: number) => string): void => {
+        for (let i = 0; i < 600; i++)
+          h.send(`s.${i % 7}`, "x".repeat(200), ttlOf(i) && { "Nats-TTL": ttlOf(i) });
+        h.advance(5000);
+      };
+      const config = withTtls ? { max_age: 0, allow_msg_ttl: true } : {};
+      const ttlOf = (i: number): string => (withTtls && i % 3 !== 0 ? "48h" : "");
+      const h = hidden(config, "", (early) => fill(early, ttlOf), { segmentBytes: 8192 });
+      const visible = withTtls ? 200 : 0;
+      equal(h.state().messages, visible);
+      fill(h, () => "");
+      const used = (): number => h.disk.paths().reduce((sum, path) => sum + h.disk.size(path), 0);
+      const before = used();
+      if (end === "the delay") h.advance(11 * MINUTE);
+      else if (end !== "a correction") h.restart({ kill: end === "a kill" });
+      ok(end !== "the delay" || used() < 0.9 * before, "the space is reclaimed");
+      correct(h);
+      h.restart();
+      const expected = 600 + (end === "the delay" ? visible : 600);
+      let ofSubjects = 0;
+      for (let key = 0; key < 7; key++)
+        ofSubjects +=
+          h.requestMany("$JS.API.DIRECT.GET.S", { next_by_subj: `s.${key}`, batch: 999 }).length -
+          1;
+      deepEqual([h.state().messages, ofSubjects, h.state().lost], [expected, expected, undefined]);
+    });

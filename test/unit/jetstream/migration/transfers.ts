@@ -60,6 +60,22 @@ export function receive(h: Harness, subject = "backup"): Routed[] {
 export const joined = (chunks: Routed[]): Buffer =>
   Buffer.from(chunks.map(({ body }) => body).join(""), "latin1");
 
+/** Backs up the stream `S`. `meanwhile` runs after the first chunk, before the rest is read. */
+export function takeBackup(h: Harness, meanwhile = (): void => {}) {
+  const chunks: Routed[] = [];
+  const subscription = h.bus().listen("backup", (chunk) => chunks.push(chunk));
+  const request = { deliver_subject: "backup", chunk_size: 4096, window_size: 4096 };
+  const { config } = h.api("STREAM.SNAPSHOT.S", request);
+  h.advance(10);
+  meanwhile();
+  for (let turn = 0; turn < 10_000 && chunks.at(-1)?.body !== ""; turn++) {
+    h.send(chunks.at(-1)?.reply ?? "");
+    h.advance(1);
+  }
+  subscription.close();
+  return { config, backup: joined(chunks), status: chunks.at(-1)?.header ?? "" };
+}
+
 /** A backup of an empty stream with these consumer entries, named C0, C1 and so on. */
 export function backupWith(consumers: readonly string[], moreState = ""): Buffer {
   const out = new ByteWriter();

@@ -6,6 +6,7 @@ import { Random } from "../../../../src/testing/simulator/random.ts";
 import { seedsOf } from "../../../support/seeds.ts";
 import { slowTest } from "../../../support/slow.ts";
 import { Harness, type Loose } from "../harness.ts";
+import { restore as restoreBackup, takeBackup } from "../migration/transfers.ts";
 import { connect, copyStore } from "./pair.ts";
 
 const DAY = 86_400_000;
@@ -17,12 +18,13 @@ class Pair {
   readonly target = new Harness();
   #cut = (): void => {};
 
-  constructor(kind: string, config: Loose = {}, from: Loose = {}) {
+  constructor(kind: string, config: Loose = {}, from: Loose = {}, own: Loose = {}) {
     this.origin.addStream(config);
     const origin = { name: "S", external: { api: "$JS.far.API" }, ...from };
     const mirror = { ...config, retention: "limits", mirror: origin, mirror_direct: true };
     this.target.addStream({
       subjects: undefined,
+      ...own,
       ...(kind === "mirror" ? mirror : { sources: [origin] }),
     });
     this.apart(() => {});
@@ -87,6 +89,84 @@ for (const retention of ["workqueue", "limits", "interest"]) {
       }
   });
 }
+
+const series = (letter: string, count: number): string =>
+  Array.from({ length: count }, (_, i) => letter + i).join(" ");
+
+for (const retention of ["workqueue", "limits"])
+  for (const [count, isPurged] of [
+    [20, false],
+    [300, false],
+    [300, true],
+  ] as const)
+    test(`a source loses none of ${count} messages of a ${retention} stream whose clock goes back with its disk${isPurged ? ", also without its own copies" : ""}`, () => {
+      const pair = new Pair("source", { retention });
+      pair.put("a");
+      pair.pass();
+      const restore = pair.apart(() => (pair.put("b c"), copyStore(pair.origin)));
+      const dateOfCopy = pair.origin.date;
+      pair.origin.advance(DAY);
+      pair.put(series("o", 250));
+      pair.pass();
+      pair.apart(() => {
+        pair.target.restart({ kill: true });
+        if (isPurged) pair.target.api("STREAM.PURGE.S");
+        restore(dateOfCopy - pair.origin.date);
+        pair.put(series("n", count));
+      });
+      const got = bodies(pair.target).join(" ");
+      if (isPurged) equal(got.slice(got.indexOf("n0")), series("n", count));
+      else equal(got, `a b c ${series("o", 250)} ${series("n", count)}`);
+    });
+
+test("a repeat whose copy is gone does not make the source copy the following ones again", () => {
+  const pair = new Pair("source", { retention: "workqueue" });
+  pair.put("a");
+  pair.pass();
+  const restore = pair.apart(() => (pair.put("b c"), copyStore(pair.origin)));
+  for (let i = 0; i < 8; i++) {
+    pair.put(series("o", 32));
+    pair.pass(2000);
+  }
+  pair.target.api("STREAM.PURGE.S", { filter: "s.b" });
+  pair.apart(() => (restore(), pair.put("n")));
+  equal(
+    bodies(pair.target)
+      .filter((body) => !body.startsWith("o"))
+      .join(" "),
+    "a c b n",
+  );
+  match(pair.target.clock.lines.join("\n"), /gone back to sequence 2, whose copy is gone/);
+});
+
+test("the times of recent copies prove a repeat after the copies have left and the target has crashed", () => {
+  const pair = new Pair("source", { retention: "workqueue" });
+  pair.put("a");
+  pair.pass();
+  const restore = pair.apart(() => (pair.put(series("o", 40)), copyStore(pair.origin)));
+  pair.target.api("STREAM.PURGE.S");
+  pair.apart(() => (pair.target.restart({ kill: true }), restore(), pair.put("n")));
+  deepEqual(bodies(pair.target), ["n"]);
+});
+
+for (const retention of ["workqueue", "limits"])
+  test(`a stream that is restored from a backup continues at its position in a ${retention} stream`, () => {
+    const pair = new Pair("source", { retention }, {}, { subjects: ["own"] });
+    const { origin, target } = pair;
+    pair.put("a b c");
+    pair.pass();
+    pair.apart(() => {
+      pair.put("d");
+      target.advance(origin.date - target.date + 1000);
+      target.publish("own", "later");
+      target.api("STREAM.PURGE.S", { seq: 2 });
+      target.api("STREAM.MSG.DELETE.S", { seq: 3 });
+      const { config, backup } = takeBackup(target);
+      target.api("STREAM.DELETE.S");
+      equal(restoreBackup(target, backup, config).error, undefined);
+    });
+    equal(bodies(target).join(" "), "b later d");
+  });
 
 test("a work queue loses nothing if it is restored twice from a copy that lacks the source's consumer", () => {
   const pair = new Pair("source", { retention: "workqueue" });

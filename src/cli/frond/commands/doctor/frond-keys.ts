@@ -39,13 +39,6 @@ const KEYS: readonly Key[] = [
     advised: FLEET_CONFINE,
     declined: "off",
   },
-  {
-    key: "frond.expiry_delay",
-    severity: "note",
-    risk: "a start with a date that is far ahead deletes stored messages before NTP can correct the clock",
-    advised: "10m",
-    declined: "0",
-  },
 ];
 
 /**
