@@ -3,7 +3,7 @@
  *
  * The device advances the hub's last known time only by what it has measured, so an age is never too
  * high. Its own dates say how long it was off, but may be wrong: a command that only they would
- * expire waits for the hub's time.
+ * expire waits for the hub's time, and a date that is set back takes that downtime back.
  */
 import type { Millis } from "../../core/index.ts";
 import { EARLIEST_DATE } from "../../storage/index.ts";
@@ -16,6 +16,8 @@ const HUB_CLOCK_RATE = 0.9995;
 const DOUBT_TIME: Millis = 3_600_000;
 /** A command that seems expired at its arrival waits this long for the hub's time. */
 const RECHECK_TIME: Millis = 60_000;
+/** A smaller difference between the date and the monotonic clock is drift. */
+const MIN_JUMP: Millis = 2000;
 
 export interface DeviceClocks {
   now(): Millis;
@@ -42,6 +44,8 @@ export class HubClock {
   readonly #clocks: DeviceClocks;
   readonly #state: State;
   readonly #startedAt: Millis;
+  /** The date minus the monotonic clock. */
+  #offset: Millis;
   /** Such commands, each with the end of its wait. */
   readonly #rechecks = new Map<Expiring, Millis>();
   /** A time that the hub had reached at `at`. */
@@ -54,6 +58,8 @@ export class HubClock {
       state.date < EARLIEST_DATE ? 0 : Math.max(0, Math.floor(clocks.date()) - state.date);
     state.downtime += this.downtime;
     this.#startedAt = clocks.now();
+    this.#offset = state.date - this.#startedAt;
+    this.#followDate();
     this.#mark = { time: state.hub_time, at: this.#startedAt };
   }
 
@@ -96,6 +102,7 @@ export class HubClock {
 
   /** Writes both times into the state. */
   save(): void {
+    this.#followDate();
     this.#state.hub_time = Math.floor(this.#time);
     this.#state.date = Math.floor(this.#clocks.date());
   }
@@ -112,11 +119,12 @@ export class HubClock {
 
   /** Returns the limit that a command has reached. One in doubt is neither removed nor delivered. */
   judge(command: Expiring): "valid" | "doubtful" | "ttl" | "max_age" {
+    this.#followDate();
     const { ttl, downtime } = command;
     const [state, now] = [this.#state, this.#clocks.now()];
     const byTtl = ttl === Infinity || (ttl > 0 && ttl < this.#maxAge);
     const left = this.timeLeft(command);
-    const unmeasured = state.downtime - Math.max(downtime, state.checked_downtime);
+    const unmeasured = Math.max(0, state.downtime - Math.max(downtime, state.checked_downtime));
     if (left > unmeasured) {
       // The manager may have called such a request expired, so it waits for a hub that sends receipts.
       const isUntimed = state.max_age !== 0 && command.streamSeq >= (state.untimed_seq || Infinity);
@@ -127,6 +135,17 @@ export class HubClock {
     if (now < (this.#rechecks.get(command) ?? -Infinity)) return "doubtful";
     if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";
     return byTtl ? "ttl" : "max_age";
+  }
+
+  #followDate(): void {
+    const state = this.#state;
+    const date = this.#clocks.date();
+    const offset = date - this.#clocks.now();
+    const correction = Math.floor(this.#offset - offset);
+    this.#offset = offset;
+    // A command that has arrived since the start counts from the uncorrected downtime.
+    if (correction >= MIN_JUMP && date >= EARLIEST_DATE && state.untimed_seq === 0)
+      state.downtime = Math.max(state.checked_downtime, state.downtime - correction);
   }
 
   get #maxAge(): Millis {

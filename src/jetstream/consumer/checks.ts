@@ -250,7 +250,7 @@ export function checkUpdate(old: ConsumerConfig, next: ConsumerConfig, isBound: 
     [!isPush(old) && isPush(next), "consumerCreate", "can not update pull consumer to push based"],
     [isPush(old) && !isPush(next), "consumerCreate", "can not update push consumer to pull based"],
     [
-      old.durable_name !== "" && next.durable_name === "",
+      old.durable_name !== "" && next.durable_name === "" && !old.sourcing,
       "consumerCreate",
       "durable name can not be updated",
     ],

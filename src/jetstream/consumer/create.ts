@@ -127,7 +127,7 @@ function* complete(
   const context = { stream: stream.config, server: stream.options.limits, account };
   const config = withRequiredLevel(withDefaults(given, context, pedantic));
   yield* checkConfig(config, context, stream.store);
-  // An update that leaves out the durable name must not make the consumer expire.
+  // A stored consumer may have neither a durable name nor a threshold. An update must not make it expire.
   const expires =
     (existing ?? config).durable_name === "" && (existing?.inactive_threshold ?? 1) > 0;
   if (expires && config.inactive_threshold <= 0) {

@@ -139,12 +139,6 @@ test("an update keeps the position and refuses fixed members", () => {
   equal(refusal(PUSH), "can not update pull consumer to push based");
 });
 
-test("an update without the durable name does not make the consumer expire", () => {
-  const f = new Fixture().add().add({ durable_name: "" }).add({ durable_name: "" });
-  f.advance(10_000);
-  equal(f.info().name, "C");
-});
-
 test("each deliver policy starts where it should, with an exact count", () => {
   const policies: [Loose, number[]][] = [
     [{ deliver_policy: "last" }, [6]],

@@ -400,5 +400,6 @@ test("a position with a stored history finds the new messages of a restored orig
   h.js.accounts.get("A")?.streams.get("T")?.store.setNote("source O > >", note);
   h.updateStream({ sources: [{ name: "O" }] }, "T");
   h.advance(1000);
-  deepEqual(bodies(h), ["c"]);
+  // Neither a copy nor an exact time proves that "b" was copied.
+  deepEqual(bodies(h), ["b", "c"]);
 });

@@ -27,3 +27,19 @@ test("a command with a TTL waits a while for the hub's time, and a request until
   clock.told(NOON + HOUR, null);
   deepEqual(verdicts(), ["ttl", "ttl"]);
 });
+
+test("a date that is set back after a late start expires no command, even without the hub", () => {
+  for (const restarts of [false, true]) {
+    let [now, error] = [0, 365 * 24 * HOUR];
+    const clocks = { now: () => now, date: () => NOON + now + error };
+    const state = { ...emptyState(), date: NOON, hub_time: NOON, max_age: 24 * HOUR };
+    const command = { ...COMMAND, ttl: 0 };
+    let clock = new HubClock(clocks, state);
+    equal(clock.judge(command), "doubtful");
+    clock.save();
+    error = 0;
+    if (restarts) clock = new HubClock(clocks, state);
+    now = 2 * HOUR;
+    equal(clock.judge(command), "valid");
+  }
+});
