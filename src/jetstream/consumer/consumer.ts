@@ -69,13 +69,13 @@ export class Consumer implements StreamConsumer {
   readonly state = new ConsumerState();
   readonly cursor: ConsumerCursor;
   readonly journal: Journal;
-  readonly missed: MissedMessages;
   readonly acks: Acks;
   readonly delivery: DeliveryLoop;
   readonly outlet: PullOutlet | PushOutlet;
   /** Null for a hidden consumer. */
   readonly #store: ConsumerStore | null;
   readonly #endpoints: Endpoints;
+  readonly #missed: MissedMessages;
 
   #assetBytes: number;
   #deliveryBytes = 0;
@@ -105,7 +105,7 @@ export class Consumer implements StreamConsumer {
     const ackPrefixes = prefixesOf("ACK", stream, this.name);
     this.cursor = new ConsumerCursor(stream.store, filtersOf(config));
     this.journal = new Journal(stream, this.state, store);
-    this.missed = new MissedMessages(store);
+    this.#missed = new MissedMessages(store);
     this.acks = new Acks(this);
     this.delivery = new DeliveryLoop(this, ackPrefixes.used);
     this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
@@ -134,7 +134,9 @@ export class Consumer implements StreamConsumer {
   }
 
   needs(seq: number, subject: Latin1): boolean {
-    return seq >= this.cursor.next ? this.matches(subject) : this.state.isUnacknowledged(seq);
+    // A starting stream may have messages again that the consumer has passed while they were hidden.
+    const isAhead = seq >= this.cursor.next || (!this.stream.isStarted && this.#missed.has(seq));
+    return isAhead ? this.matches(subject) : this.state.isUnacknowledged(seq);
   }
 
   stored(_seq: number, subject: Latin1): void {
@@ -142,17 +144,17 @@ export class Consumer implements StreamConsumer {
   }
 
   removed(seq: number, subject: Latin1, reason: RemovalReason): void {
-    if (reason === "hidden" && this.needs(seq, subject)) this.missed.add(seq, seq);
+    if (reason === "hidden" && this.needs(seq, subject)) this.#missed.add(seq, seq);
     if (seq >= this.cursor.next) this.cursor.removed(seq, subject);
     else if (reason !== "ack") this.acks.removed(seq, reason !== "rollup" && reason !== "hidden");
   }
 
   deliverReturned(): void {
-    this.missed.deliverReturned(this);
+    this.#missed.deliverReturned(this);
   }
 
   hidingEnded(): void {
-    this.missed.clear();
+    this.#missed.clear();
   }
 
   purged(filter: Latin1): void {
@@ -405,7 +407,7 @@ export class Consumer implements StreamConsumer {
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
     const wantsOld =
       config.deliver_policy === "all" || config.deliver_policy === "last_per_subject";
-    if (wantsOld && stream.store.hiddenCount > 0) this.missed.add(1, stream.store.hiddenUpTo);
+    if (wantsOld && stream.store.hiddenCount > 0) this.#missed.add(1, stream.store.hiddenUpTo);
     this.cursor.seekStart(start, state.initialEnd);
     state.restart(this.cursor.next);
     this.journal.startAhead = this.#ifAhead(this.cursor.next);

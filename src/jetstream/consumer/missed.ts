@@ -21,8 +21,8 @@ export class MissedMessages {
     if (version === VERSION) [this.#from, this.#to] = [from, to];
   }
 
-  get isEmpty(): boolean {
-    return this.#to === 0;
+  has(seq: number): boolean {
+    return seq >= this.#from && seq <= this.#to;
   }
 
   add(from: number, to: number): void {
@@ -32,14 +32,14 @@ export class MissedMessages {
   }
 
   clear(): void {
-    if (this.isEmpty) return;
+    if (this.#to === 0) return;
     [this.#from, this.#to] = [Infinity, 0];
     this.#store?.setNote(NOTE, "");
   }
 
   /** Moves the consumer back to the first missed message that the stream has again. */
   deliverReturned(consumer: Consumer): void {
-    if (this.isEmpty) return;
+    if (this.#to === 0) return;
     const { stream, cursor, state, config } = consumer;
     const next = (from: number): number => stream.store.nextSeq(cursor.filter, from) || Infinity;
     const first = next(this.#from);

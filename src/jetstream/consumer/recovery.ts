@@ -58,10 +58,8 @@ function read(
 }
 
 /** Removes what a crash left in a work queue between an acknowledgement and the removal. */
-function removeAcknowledged({ stream, state, cursor, missed }: Consumer): void {
+function removeAcknowledged({ stream, state, cursor }: Consumer): void {
   const { store } = stream;
-  // The consumer has passed hidden messages without an acknowledgement.
-  if (!missed.isEmpty) return;
   let sequence = store.nextSeq(cursor.filter, state.completeFrom);
   while (sequence !== 0 && sequence <= state.deliveredStream) {
     stream.acked(sequence);

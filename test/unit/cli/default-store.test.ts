@@ -61,6 +61,7 @@ for (const [variable, folder] of [
     `a relative ${variable} is ignored, and the streams below it are named`,
     { skip: process.platform === "win32" },
     (t) => {
+      const [first, second] = [directory(), directory()];
       const [cwd, env] = [process.cwd(), { ...process.env }];
       t.after(() => {
         process.chdir(cwd);
@@ -68,7 +69,6 @@ for (const [variable, folder] of [
         Object.assign(process.env, env);
       });
       Object.assign(process.env, { HOME: join(root, "data"), XDG_STATE_HOME: "", [variable]: "~" });
-      const [first, second] = [directory(), directory()];
       const earlier = join(realpathSync(first), "~", folder, "jetstream");
       mkdirSync(join(earlier, STREAM), { recursive: true });
       process.chdir(first);

@@ -179,6 +179,19 @@ for (const retention of ["workqueue", "interest"])
       deepEqual([work(h), bodies(h)], ["abc", ""]);
     });
 
+test("under interest retention, a returned message waits for the one consumer that lacks it", () => {
+  const h = hidden({ retention: "interest" }, "", (early) => {
+    for (const name of ["V", "W"]) addWorker(early, name);
+    early.publish("s.a", "a");
+    work(early, "V");
+    early.publish("s.b", "b");
+  });
+  h.publish("s.c", "c");
+  deepEqual([work(h, "V"), work(h)], ["c", "c"]);
+  correct(h);
+  deepEqual([work(h, "V"), work(h)], ["b", "ab"]);
+});
+
 test("a consumer gets nothing again after a real downtime", () => {
   const h = hidden({}, "ab", addWorker);
   h.publish("s.c", "c");
