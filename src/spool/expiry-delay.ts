@@ -41,16 +41,16 @@ export class ExpiryDelay {
     if (this.#start.dateJumped(jump)) this.#isCorrected = true;
   }
 
-  /** What is due for the hidden messages. After "discard", the delay is over. */
-  check(now: Millis): "wait" | "reveal" | "discard" {
+  /** The hidden messages must be judged again unless it returns "waiting". */
+  check(now: Millis): "waiting" | "corrected" | "over" {
     // Reading the date makes the clock notice a jump.
     this.#clock.date();
     const isCorrected = this.#isCorrected;
     this.#isCorrected = false;
-    if (isCorrected) return "reveal";
-    if (now < this.#endsAt) return "wait";
+    if (isCorrected) return "corrected";
+    if (now < this.#endsAt) return "waiting";
     this.#start.end();
-    return "discard";
+    return "over";
   }
 
   untilCheck(now: Millis): Millis {

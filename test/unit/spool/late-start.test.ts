@@ -46,7 +46,15 @@ test("after a real downtime, the expired messages are never sent, and are discar
   const h = startLate();
   h.connect("t");
   h.advance(11 * MINUTE);
-  deepEqual([drain(h), h.spool.state.discarded.maxAge], [[], 100]);
+  deepEqual([drain(h), h.spool.state.discarded.maxAge, h.spool.state.lost?.maxAge], [[], 100, 100]);
   h.restart("kill", -365 * DAY);
   deepEqual(h.spool.state.msgs, 0);
+});
+
+test("a purge also removes hidden messages", () => {
+  const h = startLate();
+  h.spool.purge("t");
+  h.epoch -= 365 * DAY;
+  h.connect("t");
+  deepEqual(drain(h), []);
 });
