@@ -22,7 +22,7 @@ test("push", async (t) => {
 
   await t.test("refuses at the office what it can check there", async () => {
     for (const [from, to, reason] of [
-      ["linger", "lingre", /acme\/device.conf:17:.*lingre/],
+      ["linger", "lingre", /acme\/device.conf:13:.*lingre/],
       ["ca.pem", "other.pem", /other.pem, which is not in acme/],
       ["ca.pem", "ca-key.pem", /not a certificate/],
       ["device.creds", "office.creds", /each has its own login/],
