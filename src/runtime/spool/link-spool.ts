@@ -335,10 +335,12 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   isSafe(link: Link | null, seq: number): boolean {
     const { spool, isDurable } = this;
     const transit = this.isActive ? this.#transit : null;
-    if (transit === null) return spool.isCommitted(seq);
+    // An MQTT client repeats what is not acknowledged. A PONG is also a sign of life, and cannot wait for good.
+    const keepsCopy = link === null || link.codec !== null || link.leaf?.custody.isWanted === true;
+    if (transit === null) return spool.isCommitted(seq, keepsCopy);
     if (link === null) return isDurable ? spool.isCommitted(seq) : spool.queue.count === 0;
     const awaitsHub = !isDurable && link.leaf?.custody.isWanted === true;
-    return transit.isSafe(link, seq) && (awaitsHub || spool.isCommitted(seq));
+    return transit.isSafe(link, seq) && (awaitsHub || spool.isCommitted(seq, keepsCopy));
   }
 
   /** The last sequence that came from this link, or 0. */
