@@ -61,6 +61,8 @@ test("the shipped unit waits for readiness, and restarts after an early SIGHUP",
 test("only a fault that needs an edit has the exit code that ends the restarts", LINUX, () => {
   const { run, read } = unit();
   equal(run("typo: 1").status, 78);
+  // The Debian package returns to the previous version only after this code.
+  equal(run("authorization { token: t }, cluster { port: -1 }").status, 78);
   match(read("notified"), /^--status=.*unknown field "typo"/);
   equal(run('tls { cert_file: "a.conf", key_file: "a.conf" }').status, 1);
   equal(run('typo: 1, tls { cert_file: "later", key_file: "later" }').status, 1);
