@@ -2,6 +2,7 @@
  * Everything that the core knows about JetStream's subjects: which ones trigger an action, which
  * stay inside a domain, and how an acknowledgement subject carries the stored subject.
  */
+import type { Latin1 } from "../bytes/ascii.ts";
 
 /** The prefix of all JetStream subjects. Clients may not use such a subject as a reply. */
 export const JETSTREAM_PREFIX = "$JS.";
@@ -55,6 +56,9 @@ export function domainSubjects(domain: string): { remote: string; local: string 
     local: rest.startsWith("$") ? rest : `$JS.API.${rest}`,
   }));
 }
+
+/** Interest in this subject says that a leaf node has JetStream, even one without a domain. */
+export const FAR_JETSTREAM = "$JS.~.API.STREAMS" as Latin1;
 
 export const ACK_PREFIX = "$JS.ACK.";
 /** The halves of `ACK_PREFIX`, as big-endian words. */

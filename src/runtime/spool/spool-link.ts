@@ -140,6 +140,10 @@ export class SpoolLink implements HubLink {
     return this.leaf.peerHasJetStream;
   }
 
+  get reachesJetStream(): boolean {
+    return this.leaf.peerReachesJetStream;
+  }
+
   /** A Frond site without a cluster announces its own name as one, and says what it is instead. */
   get isClustered(): boolean {
     const { solicited, remoteCluster, remoteName, handover } = this.leaf;

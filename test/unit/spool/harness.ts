@@ -45,6 +45,7 @@ export class PlainLink implements HubLink {
   hasJetStream = false;
   isClustered = false;
   isSite = false;
+  reachesJetStream = false;
   isInboxDirect = false;
   hasInbox = false;
   interestKey = 0;

@@ -7,6 +7,7 @@ import type { StateTable } from "../../contract/state-table.ts";
 import { isDirectInbox, isHandedOver } from "../../subject/spool-reply.ts";
 import type { PacedOutput } from "../flow/paced-output.ts";
 import type { Message } from "../message.ts";
+import type { LeafState } from "./leaf-state.ts";
 import type { Link } from "./link.ts";
 
 export const HANDOVER_STATES: StateTable<"byPong" | "offered" | "asked", "offer" | "ask"> = {
@@ -192,16 +193,17 @@ export class Custody {
 /** Whether one of the links may still answer a trial of `source`. */
 function awaitsAny(output: Output, source: Link, links: Trials[1]): boolean {
   for (const [link, known] of links) {
-    links.delete(link);
-    if (link.state !== "active" || link.leaf === null) continue;
-    const { handover } = link.leaf;
+    const { handover } = link.leaf as LeafState;
     // Waits that follow imports could form a cycle, so they end at the next server.
     const assurance = link.account === source.account ? "tried" : "safe";
     const isTried = known ?? handover.mark(output, link, assurance, true);
-    if (isTried()) continue;
-    links.set(link, isTried);
-    (handover.waiting ??= new Set()).add(source);
-    return true;
+    if (link.state !== "active" || isTried()) links.delete(link);
+    else {
+      links.set(link, isTried);
+      (handover.waiting ??= new Set()).add(source);
+      // The first pass has asked all links for a PING.
+      if (known !== null) break;
+    }
   }
-  return false;
+  return links.size > 0;
 }

@@ -36,13 +36,17 @@ async function expectStored(source: Node | undefined, node: Node | undefined, co
   deepEqual([stored?.count, stored?.repeats], [count, 0]);
 }
 
-for (const stream of ["own", "service"] as const)
+for (const [stream, jetstream] of [
+  ["own", ""],
+  ["own", 'domain: ""'],
+  ["service", ""],
+] as const)
   for (const relays of [[], ["relay"]])
-    test(`a far stream's refusals keep a first backlog (${stream}, ${relays.length} between)`, async (t) => {
+    test(`a far stream's refusals keep a first backlog (${stream}, ${relays.length} between) ${jetstream}`, async (t) => {
       const [tree, machine, archive] = await start(
         t,
         { ...MACHINE, above: ["hub"] },
-        { name: "archive", above: [relays[0] ?? "hub"], stream },
+        { name: "archive", above: [relays[0] ?? "hub"], stream, jetstream },
         ...relays.map((name) => ({ name, above: ["hub"] })),
         { name: "hub" },
       );

@@ -41,7 +41,7 @@ export class Disks {
       sync(this.describe(path), done);
     });
     const { full } = this;
-    const { write } = NodeDisk.prototype;
+    const write = Reflect.get(NodeDisk.prototype, "write");
     t.mock.method(
       NodeDisk.prototype,
       "write",
