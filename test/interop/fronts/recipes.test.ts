@@ -37,9 +37,11 @@ test("the recipes work with fronts", { skip: skipWithout(natsServer) }, async (t
     for (const { folder } of machines)
       ok(new X509Certificate(site.read(`${folder}/hub.pem`)).verify(authority.publicKey), folder);
     for (const front of fronts)
-      await eventually(`the routes of ${front.host}`, async () => {
-        return (await front.monitor(`healthz?members=${machines.length}`)).status === "ok";
-      });
+      await eventually(
+        () =>
+          `the routes of ${front.host}:\n${fronts.map(({ running }) => running.text).join("\n")}`,
+        async () => (await front.monitor(`healthz?members=${machines.length}`)).status === "ok",
+      );
     await fleet.catchesUp();
     await fleet.answers("new-authority");
   });
