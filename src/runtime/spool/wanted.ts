@@ -106,11 +106,8 @@ export function wantedSpools(
   sites?: ReadonlySet<string>,
 ): WantedSpool[] {
   const common = { server: all.serverName ?? "", config: "", removed: false };
-  const directoryOf = (options: SpoolOptions): string => {
-    // A container without a volume must not take the only copy of other spools' messages.
-    const lacksPlace = options.subjects.length === 0 && (options.dir ?? all.storeDir) === null;
-    return options.store === "memory" || lacksPlace ? "" : spoolDirectory(options, all.storeDir);
-  };
+  const directoryOf = (options: SpoolOptions): string =>
+    options.store === "memory" ? "" : spoolDirectory(options, all.storeDir);
   const implicit = all.storeDir === null ? IMPLICIT_IN_MEMORY : IMPLICIT_SPOOL;
   const shared = { policy, template: null, entries: all.leafnodes.spools };
   const wanted = new Map<unknown, WantedSpool>();

@@ -81,7 +81,7 @@ test("a site without a store_dir repeats nothing after a reset, and may lose its
   chain.cut();
   await run(SECOND);
   chain.publish(100, ["t.a", "u.a"]);
-  for (const fault of [() => chain.lan.reset(), () => chain.crash("device", SECOND)]) {
+  for (const fault of [async () => chain.lan.reset(), () => chain.crash("device", SECOND)]) {
     await run(20 * SECOND);
     await fault();
   }
@@ -199,9 +199,19 @@ for (const [settings, isLocal, atHub] of [
     deepEqual([count, repeats, local.count, local.repeats], [atHub, 0, isLocal ? 100 : 0, 0]);
   });
 
+test("a spool block without subjects stays in memory unless a folder is written", async (t) => {
+  const options = {
+    site: "queue",
+    isSiteVolatile: true,
+    siteRemote: "spool { max_age: 1h }",
+  } as const;
+  const view = viewOf(await Chain.start(t, options), "site");
+  deepEqual([view?.path, view?.limits.maxAge], ["", 60 * MINUTE]);
+});
+
 test("a spool without subjects needs a site", async (t) => {
   const chain = await Chain.start(t, { site: "queue" });
-  const files = chain.servers.get("site")?.platform.files.config as never;
+  const files = (chain.servers.get("site") as FrondServer).platform.files.config;
   for (const [port, hub, faults] of [
     [7422, false, 0],
     [7422, true, 1],
