@@ -15,7 +15,7 @@ import {
   stackOf,
 } from "../../core/index.ts";
 import { isUntried } from "../../storage/index.ts";
-import { recoverConsumers } from "../consumer/index.ts";
+import { consumersOf, recoverConsumers } from "../consumer/index.ts";
 import { attachSourcing } from "../sourcing/index.ts";
 import type { MessageStore, Recovered, StreamStorage } from "../store/index.ts";
 import { decodeStreamMeta, type StreamMeta, subjectsInMeta } from "../stream/meta.ts";
@@ -36,6 +36,8 @@ export class StreamRecovery {
   readonly #account: RecoveringAccount;
   /** The age of the account's newest message. */
   #downtime: Millis = Infinity;
+  /** The consumers in memory of a stream that is opened again. */
+  #carried: ((stream: Stream) => void)[] = [];
 
   constructor(account: RecoveringAccount) {
     this.#account = account;
@@ -74,6 +76,7 @@ export class StreamRecovery {
     const found: Found = { name, store, destroy: () => store.destroy() };
     const waiting = this.#offline(found, "it is being opened again");
     host.log("notice", `Stream '${stream.label}' is opened again, because the date was set back`);
+    this.#carried = consumersOf(stream).flatMap((consumer) => consumer.carryOver() ?? []);
     stream.stop();
     offline.set(name, waiting);
     store.reload((failure) => {
@@ -122,6 +125,7 @@ export class StreamRecovery {
     skipSequencesOfSessions(stream);
     stream.expiry.recovered(this.#downtime);
     recoverConsumers(stream, consumers, !isRetry);
+    for (const resume of this.#carried) resume(stream);
     finish(stream.start());
   }
 

@@ -266,6 +266,14 @@ export class Consumer implements StreamConsumer {
     this.#lastUse = now;
   }
 
+  /** If no file has this consumer, returns a function that continues it on its reopened stream. */
+  carryOver(): ((stream: Stream) => Consumer) | null {
+    const store = this.#store;
+    if (store === null || store.isPersistent) return null;
+    const state = this.journal.export();
+    return (stream) => new Consumer(stream, this, store, state);
+  }
+
   delete(): void {
     this.stop(true);
     this.stream.removeConsumer(this);

@@ -163,6 +163,7 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
 
 /** The store of a consumer whose state ends with the process. */
 export function volatileConsumer(context: StoreContext, initialMeta: string): ConsumerStore {
+  const notes = new Map<string, string>();
   let meta = initialMeta;
   const succeed = (done: Completion): void => context.host.defer(() => done(null));
   return {
@@ -176,8 +177,8 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     syncConfig: (_snapshot, done) => succeed(done),
     firstSeq: 0,
     lastSeq: 0,
-    getNote: () => null,
-    setNote() {},
+    getNote: (key) => notes.get(key) || null,
+    setNote: (key, value) => void notes.set(key, value),
     get meta() {
       return meta;
     },

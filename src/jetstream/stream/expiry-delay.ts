@@ -11,7 +11,7 @@ import type { StreamContext } from "./context.ts";
 
 /** The purges that hidden messages have missed. `docs/internals/formats.md` describes the value. */
 const PURGES_NOTE = "late-purges";
-const VERSION = 1;
+const VERSION = "1";
 /** Beyond this size, a further purge does not apply to the messages that come back. */
 const MAX_PURGES_LENGTH = 16 * 1024;
 /** A longer downtime is unusual enough for a warning. */
@@ -32,7 +32,7 @@ export class ExpiryDelay {
   readonly #start: LateStart;
   readonly #timer: Timer;
   /** The end of the purged sequences, by filter. */
-  readonly #purges: Map<Latin1, number>;
+  readonly #purges = new Map<Latin1, number>();
   #mustReopen = false;
 
   /** Null after an ordinary start. `downtime` is the age of the account's newest message. */
@@ -52,10 +52,13 @@ export class ExpiryDelay {
 
   private constructor(stream: DelayingStream, start: LateStart, ended: () => void) {
     const { store, host, options } = stream;
-    const [version, ...purges] = JSON.parse(store.getNote(PURGES_NOTE) ?? "[]") as unknown[];
+    const [version, ...purges] = store.getNote(PURGES_NOTE)?.split("\n") ?? [];
     this.#stream = stream;
     this.#start = start;
-    this.#purges = new Map(version === VERSION ? (purges as [Latin1, number][]) : []);
+    for (const line of version === VERSION ? purges : []) {
+      const [below, filter = ""] = line.split(" ");
+      this.#purges.set(filter as Latin1, Number(below));
+    }
     this.#timer = host.timer(() => {
       // Reading the date makes the clock notice a jump.
       stream.clock.date();
@@ -89,7 +92,8 @@ export class ExpiryDelay {
   /** The messages below a sequence were purged or rolled up. `filter` is empty for all subjects. */
   purged(filter: Latin1, below: number): void {
     const { store } = this.#stream;
-    if (store.hiddenCount === 0) return;
+    // No subject has white space.
+    if (store.hiddenCount === 0 || /[ \n]/.test(filter)) return;
     if ((filter === "" || filter === ">") && below > store.hiddenUpTo) {
       this.unmarked.clear();
       return this.#deleteHidden();
@@ -97,7 +101,8 @@ export class ExpiryDelay {
     const length = (store.getNote(PURGES_NOTE)?.length ?? 0) + filter.length;
     if (length > MAX_PURGES_LENGTH || below <= (this.#purges.get(filter) ?? 0)) return;
     this.#purges.set(filter, Math.min(below, this.#start.heldUpTo + 1));
-    store.setNote(PURGES_NOTE, JSON.stringify([VERSION, ...this.#purges]));
+    const lines = Array.from(this.#purges, ([subjects, end]) => `${end} ${subjects}`);
+    store.setNote(PURGES_NOTE, [VERSION, ...lines].join("\n"));
   }
 
   dateJumped(jump: Millis): void {

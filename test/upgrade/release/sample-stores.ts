@@ -12,6 +12,7 @@ import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleDevices } from "./sample-devices.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
 import { writeSampleFullQueue } from "./sample-full-queue.ts";
+import { writeSampleLateStart } from "./sample-late-start.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
 import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
 import { writeSampleRequests } from "./sample-requests.ts";
@@ -64,6 +65,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   writeSampleRoom(folder);
   writeSampleManifest(folder);
   await writeSampleShare(folder);
+  await writeSampleLateStart(folder);
   await writeSampleSite(folder);
   await writeSampleFullQueue(folder);
   await writeKilledStore(folder);

@@ -119,7 +119,7 @@ test("a note of version 1 continues the delay", () => {
 function hidden(
   config: Loose,
   keys: string,
-  before = (_: Harness) => {},
+  before: (h: Harness) => void = () => {},
   options: HarnessOptions = {},
 ): Harness {
   const h = new Harness(options);
@@ -190,6 +190,17 @@ test("under interest retention, a returned message waits for the one consumer th
   deepEqual([work(h, "V"), work(h)], ["c", "c"]);
   correct(h);
   deepEqual([work(h, "V"), work(h)], ["b", "ab"]);
+});
+
+test("a watcher in memory gets the returned messages, and later ones", () => {
+  const h = hidden({}, "ab");
+  const got = h.subscribe("watcher");
+  const config = { name: "M", deliver_subject: "watcher", ack_policy: "none", mem_storage: true };
+  h.api("CONSUMER.CREATE.S.M", { stream_name: "S", config });
+  correct(h);
+  h.publish("s.c", "c");
+  h.advance(100);
+  equal(got.map(({ body }) => body).join(""), "abc");
 });
 
 test("a consumer gets nothing again after a real downtime", () => {

@@ -61,7 +61,10 @@ export const joined = (chunks: Routed[]): Buffer =>
   Buffer.from(chunks.map(({ body }) => body).join(""), "latin1");
 
 /** Backs up the stream `S`. `meanwhile` runs after the first chunk, before the rest is read. */
-export function takeBackup(h: Harness, meanwhile = (): void => {}) {
+export function takeBackup(
+  h: Harness,
+  meanwhile = (): void => {},
+): { config: Loose; backup: Buffer; status: string } {
   const chunks: Routed[] = [];
   const subscription = h.bus().listen("backup", (chunk) => chunks.push(chunk));
   const request = { deliver_subject: "backup", chunk_size: 4096, window_size: 4096 };
