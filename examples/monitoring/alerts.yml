@@ -150,6 +150,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Stream {{ $labels.stream }} on {{ $labels.server_name }} cannot reach {{ $labels.origin }}"
+      - alert: FrondMirrorDiverged
+        expr: frond_sourcing_diverged == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Mirror {{ $labels.stream }} on {{ $labels.server_name }} has old values, because {{ $labels.origin }} was restored or recreated"
       - alert: FrondSourcingLag
         expr: frond_sourcing_lag_messages > 10000
         for: 15m

@@ -3,7 +3,13 @@
  * resolver provides, to the user JWT. The checks run in nats-server's order.
  */
 import { quoteText } from "../../core/bytes/ascii.ts";
-import type { AuthRequest, AuthVerdict, Authenticator, ConnectionType } from "../../core/index.ts";
+import type {
+  AuthRequest,
+  AuthVerdict,
+  Authenticator,
+  ConnectionType,
+  LapsedLogin,
+} from "../../core/index.ts";
 import {
   ProxyCheck,
   newAttempt,
@@ -109,7 +115,11 @@ export class OperatorAuthenticator implements Authenticator {
     if (unproxied !== null) return concluded(attempt, unproxied);
     const issues = userIssues(user, request.now);
     if (isBlocking(issues, true)) {
-      return this.#refuse(attempt, `User JWT no longer valid: ${describeIssues(issues)}`);
+      const refusal = this.#refuse(attempt, `User JWT no longer valid: ${describeIssues(issues)}`);
+      const isOnlyExpired = hasExpired(user, request.now) && !isBlocking(issues, false);
+      return isOnlyExpired && request.kind === "leaf" && request.isAgain !== true
+        ? this.#attribute(refusal, user, later)
+        : refusal;
     }
     const key = accountOf(user);
     if (!this.#isPinned(key)) {
@@ -152,6 +162,30 @@ export class OperatorAuthenticator implements Authenticator {
       if (again !== null) later(conclude(again, fault));
     });
     return proof === null ? null : conclude(lookup, proof.fault);
+  }
+
+  /** Names the login in the refusal of an expired JWT, if that JWT and the signature are genuine. */
+  #attribute(refusal: OperatorDecision, user: UserClaims, later: Later): OperatorDecision | null {
+    const { attempt } = refusal;
+    // A lookup would let a stranger's expired JWT cause requests. A known device's account is loaded.
+    const loaded = this.accounts.loaded(accountOf(user));
+    if (loaded?.signers.has(user.issuer) !== true) return refusal;
+    const { claims } = loaded;
+    if (!decodeAs(this.#crypto, attempt.credentials.jwt, readUser, claims.keys).ok) return refusal;
+    const cause = isRevoked(claims.revocations, user.subject, user.issuedAt)
+      ? "revoked"
+      : "expired";
+    const conclude = (fault: string | null): OperatorDecision =>
+      fault === null ? withLapse(refusal, user, cause) : refusal;
+    const key = user.keys?.get(user.subject) ?? user.subject;
+    const proof = checkSignature(
+      this.#crypto,
+      key,
+      attempt.credentials.sig,
+      attempt.request,
+      (fault) => later(conclude(fault)),
+    );
+    return proof && conclude(proof.fault);
   }
 
   #decideLeaf(attempt: LoginAttempt, later: Later): OperatorDecision | null {
@@ -221,8 +255,12 @@ export class OperatorAuthenticator implements Authenticator {
     const unproxied = this.#proxies.demand(attempt, rights.proxyRequired);
     if (unproxied !== null) return concluded(attempt, unproxied, account);
     if (this.accounts.isExpired(loaded)) return refused("Account JWT has expired");
-    const fault = this.#proofFault(attempt, user, rights, account, unproven);
+    const fault = this.#proofFault(attempt, rights, account, unproven);
     if (fault !== null) return refused(fault);
+    if (isRevoked(account.revocations, user.subject, user.issuedAt)) {
+      const refusal = refused("User authentication revoked");
+      return attempt.request.kind === "leaf" ? withLapse(refusal, user, "revoked") : refusal;
+    }
     return this.#grant(attempt, user, rights, account);
   }
 
@@ -240,7 +278,6 @@ export class OperatorAuthenticator implements Authenticator {
 
   #proofFault(
     attempt: LoginAttempt,
-    user: UserClaims,
     rights: UserRights,
     account: AccountClaims,
     unproven: string | null,
@@ -253,10 +290,7 @@ export class OperatorAuthenticator implements Authenticator {
     const admitted = typeAdmitted(rights.connectionTypes, request.connectionType, debug);
     // `typeAdmitted` has already logged the unknown types.
     if (admitted !== "yes") return admitted === "no" ? "Connection type not allowed" : "";
-    if (!rights.bearer && unproven !== null) return unproven;
-    return isRevoked(account.revocations, user.subject, user.issuedAt)
-      ? "User authentication revoked"
-      : null;
+    return rights.bearer ? null : unproven;
   }
 
   #grant(
@@ -300,6 +334,25 @@ function concluded(
   account: AccountClaims | null = null,
 ): OperatorDecision {
   return { verdict, attempt, delegable: account !== null, account };
+}
+
+const hasExpired = ({ expires }: UserClaims, now: number): boolean =>
+  expires > 0 && Math.floor(now / 1000) > expires;
+
+function withLapse(
+  refusal: OperatorDecision,
+  user: UserClaims,
+  cause: LapsedLogin["cause"],
+): OperatorDecision {
+  const { attempt } = refusal;
+  const lapsed = {
+    cause,
+    account: accountOf(user),
+    identity: `jwt:${user.subject}`,
+    login: user.name || user.subject,
+    name: attempt.request.name,
+  };
+  return { ...refusal, verdict: { ...refuse(attempt), lapsed } };
 }
 
 function describeLogin(attempt: LoginAttempt, user: UserClaims, account: AccountClaims): string {

@@ -6,6 +6,8 @@ export const STATUS_STREAM = "FLEET_STATUS";
 export const RESULTS_STREAM = "FLEET_RESULTS";
 /** Follows `commands.NAME.` in the subject of a change. */
 export const CONFIG_SUBJECT = "frond.config";
+/** The same for the request that creates diverged mirrors again. */
+export const MIRROR_SUBJECT = "frond.mirror";
 export const DEFAULT_MAX_AGE: Millis = 7 * 86_400_000;
 /** A consumer sends a command again after this time, unless the device postpones that. */
 export const ACK_WAIT: Millis = 15_000;

@@ -19,7 +19,9 @@ export function healthOf(account: JetStreamAccount): JsonObject {
   const { options, host, server, streams } = account;
   const isRecent = host.now() - server.startedAt < LOSS_REPORT_TIME;
   const confined = [...streams.values()].flatMap(confinedOwners);
+  const refused = options.refusedLogins?.(account.name) ?? [];
   return {
+    refused_logins: refused.length > 0 ? refused : undefined,
     refuses_writes: refusalOf(account),
     confined: confined.length > 0 ? confined : undefined,
     offline_consumers: offlineConsumersOf(account),

@@ -109,13 +109,14 @@ export class Sourcing {
 
   status(): SourcingStatus[] {
     return this.#followers.map(
-      ({ origin, state, position, pending, heardAt, lastError, divergence }) => ({
+      ({ origin, state, inactiveSince, position, pending, heardAt, lastError, divergence }) => ({
         kind: origin.kind,
         origin: origin.config.name,
         api: origin.api,
         domain: origin.domain,
         filters: origin.filters,
         state,
+        inactiveSince,
         divergence: divergence?.message ?? "",
         originSeq: position.seq,
         lag: pending,

@@ -79,6 +79,8 @@ const DEVICE = {
   account: string,
   since: string,
   close_reason: string,
+  refusal: string,
+  refused_at: string,
   server: string,
   ip: string,
   port: int,

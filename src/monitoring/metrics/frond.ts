@@ -68,6 +68,7 @@ const HELP = {
   sourcing_lag_messages: "Messages that a mirror or source is behind. Absent before first contact.",
   sourcing_last_heard_age_seconds: "Time since a mirror or source last heard from its origin.",
   sourcing_unreachable: "1 if the origin of a mirror or source does not answer.",
+  sourcing_diverged: "1 if a mirror has stopped, because its origin was restored or recreated.",
   limit_reached_total: "How often a limit was reached, by limit and account.",
   heap_used_bytes: "The JavaScript heap in use.",
   heap_total_bytes: "The JavaScript heap that is allocated.",
@@ -267,7 +268,8 @@ export function* sourcingMetrics(scrape: Scrape): Task {
   const distinct = new DistinctLabels();
   for (const account of jetstream?.accountNames() ?? []) {
     for (const stream of jetstream?.account(account)?.streams() ?? []) {
-      yield* each(stream.sourcing(), ({ kind, origin, api, filters, state, lag, heardAt }) => {
+      yield* each(stream.sourcing(), (one) => {
+        const { kind, origin, api, filters, state, lag, heardAt } = one;
         const filter = filters.join(" ");
         const age = heardAt === null ? null : Math.max(0, Math.floor(seconds(now - heardAt)));
         const labels = { account, stream: stream.name, kind, origin, api, filter };
@@ -275,6 +277,7 @@ export function* sourcingMetrics(scrape: Scrape): Task {
           sourcing_lag_messages: heardAt === null ? null : lag,
           sourcing_last_heard_age_seconds: age,
           sourcing_unreachable: state === "unreachable",
+          sourcing_diverged: one.divergence !== "",
         });
       });
       yield;

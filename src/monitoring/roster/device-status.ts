@@ -33,6 +33,8 @@ export type DeviceEntry = {
   readonly first_seen: string;
   readonly last_seen: string;
   readonly close_reason?: string | undefined;
+  readonly refusal?: string | undefined;
+  readonly refused_at?: string | undefined;
   readonly reconnects: number;
   readonly in: { readonly msgs: number; readonly bytes: number };
   readonly out: { readonly msgs: number; readonly bytes: number };
@@ -109,6 +111,11 @@ export function deviceStatus(entry: DeviceEntry, now: string): LinkStatus {
   if (entry.state === "online") {
     if (warning === "") return { level: "up", text: `Online for ${age}` };
     return { level: "warning", text: `Online for ${age}, but ${warning}` };
+  }
+  if (entry.refusal !== undefined) {
+    const attempt = roughDuration(at - Date.parse(entry.refused_at ?? now));
+    const cause = `credentials ${entry.refusal}, last refused ${attempt} ago`;
+    return { level: "down", text: `Offline for ${age}: ${cause}` };
   }
   const reason = entry.close_reason ?? "Client Closed";
   const known = Object.hasOwn(CAUSES, reason) ? CAUSES[reason] : `disconnected (${reason})`;

@@ -25,6 +25,10 @@ export interface Device {
   readonly since: number;
   /** Why its last link closed, or "" if none has. */
   readonly closeReason: string;
+  /** "revoked" or "expired" if the server has refused its login since its last link. */
+  readonly refusal?: string;
+  /** The time of the last such attempt. */
+  readonly refusedAt?: number;
   readonly reconnects: number;
   /** Messages and payload bytes from and to the device, over all its links to this server. */
   readonly inMsgs: number;

@@ -42,6 +42,7 @@ export interface ConsumerInfo {
     readonly ack_policy?: string;
     readonly num_replicas?: number;
     readonly max_ack_pending?: number;
+    readonly metadata?: Readonly<Record<string, string>>;
   };
   readonly created: string;
   readonly delivered: Position;

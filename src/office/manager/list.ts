@@ -14,6 +14,7 @@ import { checkQuorum } from "./health/member-problems.ts";
 import { listStreams } from "./health/stream-list.ts";
 import { lastStoredTimes } from "./readings/last-stored.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
+import { readAccount } from "./hub-checks.ts";
 
 const PARALLEL_STATUSES = 1024;
 
@@ -46,12 +47,14 @@ async function readDevices(api: JetStreamApi, stream: StreamInfo | ApiError): Pr
     api.subjects(STATUS_STREAM).catch(() => []),
   ]);
   const listing = listStreams(api);
+  const account = readAccount(api);
   const problems = hubProblems(
     api,
     stream,
     typeof statusStream === "string" ? null : statusStream,
     consumers,
     listing,
+    account,
   );
   const readings = readRetention(api);
   const strangers = reported
@@ -71,6 +74,7 @@ async function readDevices(api: JetStreamApi, stream: StreamInfo | ApiError): Pr
     );
   const now = clock();
   const offlineStreams = new Set((await listing).offline.keys());
+  const refusals = new Map((await account)?.frond?.refused_logins?.map((one) => [one.login, one]));
   const rowOf = (name: string, lastStored?: number): StreamDevice =>
     deviceRow(name, {
       consumer: consumers.get(name),
@@ -79,6 +83,7 @@ async function readDevices(api: JetStreamApi, stream: StreamInfo | ApiError): Pr
       now,
       offlineReason: offline.get(name),
       offlineStreams,
+      refusal: refusals.get(name),
       lastStored,
     });
   const rows = names

@@ -21,6 +21,7 @@ import { lastTaken } from "./resume.ts";
 import { commandSubjects, ownSubjects } from "./subjects.ts";
 import { type ConsumerInfo, hasExpectedConfig, readConsumers } from "./consumers.ts";
 import { someOf } from "./words.ts";
+import { withoutRevocation } from "./health/revocations.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
 const MAX_REPLICATED = 1000;
@@ -152,7 +153,7 @@ async function limitChange(
   return needsLimit ? { max_consumers: MAX_CONSUMERS } : null;
 }
 
-/** Gives existing consumers the settings of new ones, as after a change of the stream's subjects. */
+/** Gives existing consumers the settings of new ones, as after a change of the stream's subjects or a revocation. */
 async function repair(
   api: JetStreamApi,
   stream: StreamInfo,
@@ -170,8 +171,15 @@ async function repair(
         "REFUSED",
         `the consumer ${printable(name)} exists, but does not deliver to a device`,
       );
-    if (info === null || hasExpectedConfig(name, info, stream.config)) return;
-    const before = { ...info.config, filter_subject: undefined, filter_subjects: undefined };
+    if (info === null) return;
+    const reinstated = withoutRevocation(info);
+    if (reinstated === null && hasExpectedConfig(name, info, stream.config)) return;
+    const before = {
+      ...info.config,
+      ...reinstated,
+      filter_subject: undefined,
+      filter_subjects: undefined,
+    };
     const config = { ...before, ...consumerConfig(stream, name, info.config.num_replicas ?? 0) };
     const body = { stream_name: COMMANDS_STREAM, action: "update", config };
     await api

@@ -19,7 +19,7 @@ export interface Office {
   /** Creates what is missing of a fleet's operator and account, and returns the account's public key. */
   ensureAccount(name: string): string;
   /** Throws if the key store lacks the fleet's account. */
-  accountOf(folder: FleetFolder): FleetAccount;
+  readonly accountOf: (folder: FleetFolder) => FleetAccount;
   /** Lets the devices' logins open only leaf links, unless the user has chosen their connection types. */
   restrictDevicesToLinks(folder: FleetFolder): Promise<void>;
   saveContext(folder: FleetFolder, warn: Warn): void;
@@ -47,6 +47,8 @@ export interface FleetAccount {
   ): Promise<string>;
   /** Whether the login is readable and not revoked. */
   admits(login: string): boolean;
+  /** False only if the role of the devices is certain to deny the subject. */
+  deviceMay(name: string, action: keyof Permissions, subject: string): boolean;
   /** Throws for a name that a device cannot have. */
   devices(names: readonly string[]): Users;
 }

@@ -31,6 +31,7 @@ import { commandRows } from "./command-rows.ts";
 import { readingsOf } from "./readings.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";
+import { MirrorRequests } from "./mirrors.ts";
 
 /** The configuration of a device with `config_keys`. */
 export interface ManagedConfig {
@@ -55,6 +56,7 @@ export class FleetDevice {
   /** For a remote without a spool. */
   readonly #payloadLimit = new PayloadLimit();
   #config: ManagedConfig | null = null;
+  #isServing = false;
   #expiries: Expiries = { jwt: 0, cert: 0 };
   /** In a cluster, this subscription shows the device to the other members. */
   #marker: Subscription | null = null;
@@ -121,7 +123,16 @@ export class FleetDevice {
     this.#config?.reloaded();
     const config =
       manage && hasConfigKeys(options) ? (this.#config ?? manage(this, this.#device)) : null;
-    if (config !== this.#config) this.#device.serve(config?.requests ?? null);
+    if (config !== this.#config || !this.#isServing)
+      this.#device.serve(
+        new MirrorRequests(
+          this.#server,
+          this.#device,
+          this.remote.account,
+          config?.requests ?? null,
+        ),
+      );
+    this.#isServing = true;
     this.#config = config;
     const { maxBytes, requestsOnly = false } = options;
     const subjects = options.subjects

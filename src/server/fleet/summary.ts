@@ -10,6 +10,7 @@ import type { Remote } from "../../runtime/remotes/remote.ts";
 import { FROND_VERSION } from "../../runtime/version.ts";
 import { hubUrl } from "./login.ts";
 import type { FleetServer } from "./slot.ts";
+import { mirrorProblems } from "./mirrors.ts";
 
 const MAX_PROBLEMS = 4;
 /** A denied reading stays a problem for this time. */
@@ -90,6 +91,7 @@ export function deviceStatus(
     ...deniedReadings(device, remote, now),
     ...spools.flatMap((one) => problemsOf(one, device, now)),
     ...failedStream(server),
+    ...mirrorProblems(server, remote, device, now),
     ...waitingChange(device),
     ...wrongClock(server, remote),
   ]

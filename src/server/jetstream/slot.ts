@@ -1,7 +1,13 @@
 /** Starts and stops JetStream to match the options, also at a reload. */
 import { FeatureSlot } from "../../runtime/feature-slot.ts";
 import type { Options } from "../../config/index.ts";
-import { type Engine, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
+import {
+  type Engine,
+  type LogLevel,
+  messageOf,
+  type Millis,
+  type JsonObject,
+} from "../../core/index.ts";
 import type { StreamWatcher } from "../../jetstream/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { OperatorMode } from "../accounts/operator.ts";
@@ -16,6 +22,7 @@ export interface JetStreamServer {
   readonly platform: { readonly clock: { now(): Millis } };
   readonly authentication: { readonly operator: OperatorMode | null };
   readonly runs: { readonly possibleLoss: string };
+  readonly roster: { refusedLogins(account: string): JsonObject[] };
   readonly streamWatcher: StreamWatcher | null;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;

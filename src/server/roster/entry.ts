@@ -27,6 +27,8 @@ export class RosterEntry implements KnownDevice {
   lastSeen = 0;
   since = 0;
   closeReason = "";
+  refusal = "";
+  refusedAt = 0;
   reconnects = 0;
   inMsgs = 0;
   inBytes = 0;

@@ -2,7 +2,7 @@
  * The leaf nodes that have logged in, by account and name. It changes only when a link opens or
  * closes, so a device that stays online or offline costs no work. All times are dates.
  */
-import { detached, type Link, type Millis } from "../../core/index.ts";
+import { detached, type Link, type Millis, type LapsedLogin } from "../../core/index.ts";
 import {
   announcedName,
   isOnline,
@@ -19,6 +19,8 @@ const MAX_TOTAL_BYTES = 128 * 2 ** 20;
 const EVICTED_SHARE = 1 / 16;
 /** The pause after an eviction that found little to free. */
 const EVICTION_PAUSE: Millis = 1000;
+/** A refused device tries again and again, so the time of its last attempt is saved once in this period. */
+const REFUSAL_SAVE_PERIOD: Millis = 3_600_000;
 
 export interface RosterHost {
   /** The limit for one account, in bytes. */
@@ -45,6 +47,7 @@ export interface Sighting {
 
 class AccountRoster {
   readonly entries = new Map<string, RosterEntry>();
+  readonly refused = new Set<RosterEntry>();
   bytes = 0;
   nextEviction: Millis = -Infinity;
 }
@@ -86,6 +89,7 @@ export class Roster implements RosterView {
   restore(entry: RosterEntry): void {
     const own = this.#accounts.getOrInsertComputed(entry.account, () => new AccountRoster());
     own.entries.set(entry.name, entry);
+    if (entry.refusal !== "") own.refused.add(entry);
     this.#count++;
     this.#charge(entry, entry.size);
   }
@@ -117,6 +121,7 @@ export class Roster implements RosterView {
     entry.links = [...entry.links, link];
     entry.lastSeen = date;
     entry.member = entry.server = "";
+    this.#clearRefusal(entry);
     this.#charge(entry, entry.size);
     this.#host.changed(entry);
   }
@@ -140,6 +145,33 @@ export class Roster implements RosterView {
     this.#host.changed(entry);
   }
 
+  /**
+   * A leaf node has proved a login that has ended. Only a listed device with that very key is marked,
+   * so a lost device neither returns to the list nor marks its replacement.
+   */
+  refused({ cause, account, identity, login, name }: LapsedLogin): void {
+    const entry = [name, qualifiedName(name, login), login]
+      .map((listed) => this.get(account, listed))
+      .find((one) => one?.identity === identity);
+    if (entry === undefined || isOnline(entry)) return;
+    const date = this.#host.date(this.#host.now());
+    const periodOf = (time: number): number => Math.floor(time / REFUSAL_SAVE_PERIOD);
+    const isNews = entry.refusal !== cause || periodOf(entry.refusedAt) !== periodOf(date);
+    [entry.refusal, entry.refusedAt] = [cause, date];
+    this.#accounts.get(account)?.refused.add(entry);
+    if (isNews) this.#host.changed(entry);
+  }
+
+  /** The devices of an account whose last attempt to log in was refused. */
+  refusedIn(account: string): Iterable<RosterEntry> {
+    return this.#accounts.get(account)?.refused ?? [];
+  }
+
+  #clearRefusal(entry: RosterEntry): void {
+    [entry.refusal, entry.refusedAt] = ["", 0];
+    this.#accounts.get(entry.account)?.refused.delete(entry);
+  }
+
   /** Takes the list of all leaf nodes that are connected to another cluster member. */
   seenAt(member: { id: string; name: string }, sightings: readonly Sighting[]): void {
     const date = this.#host.date(this.#host.now());
@@ -159,6 +191,7 @@ export class Roster implements RosterView {
         if (entry.member === member.id) continue;
         if (entry.member === "") entry.since = date;
         entry.member = member.id;
+        this.#clearRefusal(entry);
         entry.server = member.name;
       } else if (entry.member === member.id) {
         entry.member = "";
@@ -174,6 +207,7 @@ export class Roster implements RosterView {
     const own = this.#accounts.get(entry.account);
     this.#charge(entry, 0);
     own?.entries.delete(entry.name);
+    own?.refused.delete(entry);
     if (own?.entries.size === 0) this.#accounts.delete(entry.account);
     this.#count--;
     this.#host.removed(entry);

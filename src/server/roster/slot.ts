@@ -3,7 +3,14 @@
  * cluster. The code for the disk is loaded only by a hub with a `store_dir`.
  */
 import type { Options } from "../../config/index.ts";
-import { type Engine, type Link, type LogLevel, messageOf, quoteText } from "../../core/index.ts";
+import {
+  type Engine,
+  type Link,
+  type LogLevel,
+  messageOf,
+  quoteText,
+  type JsonObject,
+} from "../../core/index.ts";
 import { isOnline } from "../../monitoring/index.ts";
 import { inBackground } from "../../runtime/background-errors.ts";
 import { date, now } from "../../runtime/clock.ts";
@@ -41,6 +48,9 @@ interface Targets {
   /** Missing cluster members. */
   readonly members: readonly string[];
 }
+
+/** These keep the answer below the default `max_payload`. */
+const [MAX_REPORTED_REFUSALS, MAX_REPORTED_LOGIN] = [2000, 128];
 
 export const rosterPath = (storeDir: string): string => `${storeDir}/roster`;
 
@@ -106,6 +116,18 @@ export class RosterSlot extends FeatureSlot {
 
   routeUp(): void {
     if (!this.isStopped) this.#members?.routeUp();
+  }
+
+  /** For a fleet's office, which cannot read the roster. */
+  refusedLogins(account: string): JsonObject[] {
+    return Iterator.from(this.roster.refusedIn(account))
+      .take(MAX_REPORTED_REFUSALS)
+      .map(({ login, refusal: cause, refusedAt: at }) => ({
+        login: login.slice(0, MAX_REPORTED_LOGIN),
+        cause,
+        at,
+      }))
+      .toArray();
   }
 
   get otherHubs(): readonly string[] {

@@ -31,12 +31,14 @@ const TEXTS = {
   ip: string,
   version: string,
   closeReason: string,
+  refusal: string,
 };
 const NUMBERS = {
   port: int,
   firstSeen: int,
   lastSeen: int,
   since: int,
+  refusedAt: int,
   reconnects: int,
   inMsgs: int,
   inBytes: int,

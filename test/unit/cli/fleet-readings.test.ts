@@ -267,3 +267,22 @@ test("CSV has each value once, and no formula", async (t) => {
     await publish("bare.x", payload);
   match(await csv("telemetry.bare.>"), /^(.*value,ON,hub\n){2}.*base64,AA==,hub\n.*\]\],hub\n$/);
 });
+
+test("an export warns only if the stream has removed the beginning of its period", async (t) => {
+  const { api, publish } = await hub(t);
+  const warnings = async (since?: Date | number): Promise<string[]> => {
+    const all: string[] = [];
+    const query = { filter: "telemetry.a.>", since, warn: (text: string) => void all.push(text) };
+    await writeCsv(api, query, () => Promise.resolve());
+    return all;
+  };
+  for (const value of ["1", "2"]) await publish("a.tank", value);
+  deepEqual(await warnings(1000 * DAY), []);
+  await api.call("STREAM.PURGE.READINGS", { keep: 1 });
+  const first = new Date((await api.existingStream("READINGS")).state.first_ts ?? "");
+  match(
+    (await warnings(1000 * DAY)).join(),
+    new RegExp(`The record begins at ${first.toISOString()}`),
+  );
+  deepEqual([await warnings(first), await warnings()], [[], []]);
+});

@@ -16,6 +16,15 @@ export interface HubHealth {
   readonly expiry_delayed?: boolean;
   readonly confined?: readonly ConfinedDevice[];
   readonly offline_consumers?: readonly OfflineConsumers[];
+  readonly refused_logins?: readonly RefusedLogin[];
+}
+
+/** A device that keeps dialling with a login that has ended. */
+export interface RefusedLogin {
+  readonly login: string;
+  readonly cause: "revoked" | "expired";
+  /** Its last attempt, in milliseconds since 1970. */
+  readonly at: number;
 }
 
 /** The consumers of one stream that the hub cannot open. It lists only the first names, and one reason. */

@@ -11,7 +11,7 @@ import { certificateProblems, certificatesOf } from "./hub-certificates.ts";
 import {
   consumerLimitProblems,
   hasMessageTtl,
-  readAccount,
+  type AccountInfo,
   SUPER_CLUSTER,
   SUPER_CLUSTER_KEY,
 } from "../hub-checks.ts";
@@ -41,12 +41,13 @@ export async function hubProblems(
   status: StreamInfo | null,
   consumers: Consumers,
   listing: Promise<StreamList>,
+  account: Promise<AccountInfo | null>,
 ): Promise<Problem[]> {
   const { config } = commands;
   const told = status?.config.republish?.dest;
   const [certificates, full, stray, list, refusesTtl, machines] = await Promise.all([
     api.readCertificates?.() ?? certificatesOf(api.nc),
-    storageProblems(api, commands, status),
+    storageProblems(api, commands, status, account),
     strayCommands(api, commands, consumers).catch(() => []),
     listing,
     config.allow_msg_ttl !== true && hasMessageTtl(api),
@@ -100,10 +101,11 @@ async function storageProblems(
   api: JetStreamApi,
   commands: StreamInfo,
   status: StreamInfo | null,
+  accountInfo: Promise<AccountInfo | null>,
 ): Promise<Problem[]> {
   const [results, account] = await Promise.all([
     api.stream(RESULTS_STREAM, false).catch(() => null),
-    readAccount(api),
+    accountInfo,
   ]);
   const problems = [
     ...healthProblems(account?.frond),

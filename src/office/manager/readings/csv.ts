@@ -1,7 +1,7 @@
 /** Writes the readings of a period as CSV, with one row for each value. Devices control subjects, fields and values. */
 import { createHash } from "node:crypto";
 import { printable } from "../../../core/index.ts";
-import { clockOf, type JetStreamApi } from "../api.ts";
+import { clockOf, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { badArgument } from "../errors.ts";
 import { scan } from "../scan.ts";
 import type { Stored } from "../stored.ts";
@@ -30,6 +30,8 @@ export interface CsvQuery {
   readonly since?: Moment | undefined;
   /** Exclusive. */
   readonly until?: Moment | undefined;
+  /** Gets a sentence for each stream that has removed the messages from the period's beginning. */
+  readonly warn?: (text: string) => void;
 }
 
 function cell(text: string): string {
@@ -95,13 +97,23 @@ class Rows {
   }
 }
 
+/** Null if the stream reaches back to `since`, or has never removed its first message. */
+function shortfallOf({ config, state }: StreamInfo, since: number): string | null {
+  if (state.first_seq <= (config.first_seq || 1)) return null;
+  const name = printable(config.name);
+  if (state.messages === 0) return `${name} has removed all of its readings`;
+  const first = Date.parse(state.first_ts ?? "");
+  if (!(first > since)) return null;
+  return `The record begins at ${new Date(first).toISOString()}, later than this period: ${name} has removed the readings that arrived before that`;
+}
+
 /**
  * Resolves with the number of rows, which are in the order of arrival. It reads the next batch only when
  * `write` has taken the last. A backlog can arrive at any later time, so `until` saves no reading.
  */
 export async function writeCsv(
   api: JetStreamApi,
-  { filter, since = Infinity, until = -Infinity }: CsvQuery,
+  { filter, since = Infinity, until = -Infinity, warn }: CsvQuery,
   write: (text: string) => Promise<void>,
 ): Promise<number> {
   let [text, count] = [HEADING, 0];
@@ -116,6 +128,8 @@ export async function writeCsv(
     const timeOf = (moment: Moment): number =>
       typeof moment === "number" ? now - moment : moment.getTime();
     if (timeOf(since) >= timeOf(until)) throw badArgument("--since must be before --until");
+    const shortfall = since === Infinity ? null : shortfallOf(stream, timeOf(since));
+    if (shortfall !== null) warn?.(shortfall);
     const [rows, batch] = [new Rows(timeOf(since), timeOf(until)), [] as Stored[]];
     const afterBatch = async (): Promise<void> => {
       for (const message of batch.splice(0))

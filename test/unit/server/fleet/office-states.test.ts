@@ -246,6 +246,20 @@ const PROBLEMS: [string, string[], Partial<Parameters<typeof deviceRow>[1]>][] =
     says({ discards: { max_age: 1 }, backlog: { discards_in: 60 } }),
   ],
   ["has a JWT for one more day", ["credentials_expiring"], says({ jwt_expires: at(DAY) / 1000 })],
+  [
+    "is refused with an expired JWT",
+    ["credentials_expired"],
+    {
+      consumer: after(1, 5),
+      refusal: { login: "a", cause: "expired", at: at(9) },
+      ...says({ jwt_expires: 1 }),
+    },
+  ],
+  [
+    "is online with a new key while the old one is refused",
+    [],
+    { refusal: { login: "a", cause: "revoked", at: at(9) } },
+  ],
   ["has an old certificate", ["credentials_expired"], says({ cert_expires: 1 })],
   [
     "was away for longer than max_age",

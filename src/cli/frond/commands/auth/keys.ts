@@ -8,6 +8,7 @@ import { changeAccount, ofOperator } from "./account.ts";
 import { checkName, createKey, membersOf, signingKeyId, signingKeys, texts } from "./claims.ts";
 import { newScope, type RightsFlags, withRights } from "./rights.ts";
 import { principalOf } from "../../../../auth/index.ts";
+import { addEditKey } from "./edit-key.ts";
 
 type Flags = RightsFlags & { readonly operator?: string; readonly fleet?: boolean };
 
@@ -33,6 +34,7 @@ export function addAccountKeys(account: Command): void {
     changeAccount(store, operator, entry, { signing_keys: [...before, scope] });
     outLine(`Added the signing key ${pair.key} with the role ${role} to ${entry.name}`);
   });
+  addEditKey(keys);
   ofOperator(keys.command("ls").aliases(["list"]))
     .description("Print the signing keys of an account")
     .argument("[account]", "The account's name")

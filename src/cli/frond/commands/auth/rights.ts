@@ -13,10 +13,10 @@ export interface RightsFlags {
   readonly payload?: number;
   readonly subscriptions?: number;
   readonly bearer?: boolean;
-  readonly pubAllow?: string[];
-  readonly pubDeny?: string[];
-  readonly subAllow?: string[];
-  readonly subDeny?: string[];
+  readonly pubAllow?: string[] | undefined;
+  readonly pubDeny?: string[] | undefined;
+  readonly subAllow?: string[] | undefined;
+  readonly subDeny?: string[] | undefined;
 }
 
 export const NO_LIMITS: Claims = { subs: -1, data: -1, payload: -1 };

@@ -28,6 +28,7 @@ import { loadServerConfig } from "../../../../platform/files/image-paths.ts";
 import { nodePlatform } from "../../../../platform/platform.ts";
 import { Examination, type Finding } from "./finding.ts";
 import { isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
+import { type MayUse, unservedMirrors } from "../../../../server/fleet/mirror-rights.ts";
 
 const ANY_ID = "id";
 
@@ -105,8 +106,26 @@ function deviceInspection(
     inspect(link) {
       judge(exam, at, link, name, options);
       judgeResults(exam, at, link, name, options);
+      judgeMirrors(exam, link, options);
     },
   };
+}
+
+function judgeMirrors(exam: Examination, { leaf }: Link, remote: LeafRemoteOptions): void {
+  const mayUse: MayUse = (action, subject) =>
+    (action === "publish" ? leaf?.sendFilter : leaf?.receiveFilter)?.allows(
+      utf8ToLatin1(subject),
+    ) !== false;
+  for (const { what, flags } of unservedMirrors(exam.loaded.options, remote, mayUse))
+    exam.add(
+      "error",
+      ["jetstream"],
+      [
+        `the device lacks the permissions for ${what}`,
+        "it copies nothing from the hub",
+        `allow them in the remote's own lists and in the login, as "frond auth account keys edit ACCOUNT device ${flags}" does`,
+      ],
+    );
 }
 
 /** A fleet that sends only plain commands needs no results, so this is an error only with `requests_only`. */

@@ -1,6 +1,6 @@
 /** Finds spools on the disk, reads them without a lock, and purges them with or without a server. */
-import { existsSync, rmSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { existsSync, rmSync, statSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../../core/index.ts";
 import { loadServerConfig } from "../../../../platform/files/image-paths.ts";
@@ -148,11 +148,12 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
   const only = given !== null && isFolderName(basename(given)) ? basename(given) : null;
   const directories = given === null ? configured(config) : [only ? dirname(given) : given];
   const spools = directories
-    .flatMap((directory) => {
-      if (!existsSync(directory)) {
-        const hint = "name the spool's dir, or the server's configuration with -c";
-        throw new CliError(`there is no spool directory ${directory}; ${hint}`);
-      }
+    .flatMap((path) => {
+      const directory = resolve(path);
+      checkExists(
+        directory,
+        given === null && config !== undefined ? adviceFor(config, path) : NAME_IT,
+      );
       return readUnlocked(directory, readFolders)
         .filter(({ folder }) => only === null || folder === only)
         .flatMap((entry) => {
@@ -167,13 +168,38 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
   return { spools, unreadable };
 }
 
+const NAME_IT = "name the spool's dir, or the server's configuration with -c";
+
+/** The server resolves a relative path in its working directory, which the file does not tell. */
+function adviceFor(config: string, path: string): string {
+  if (isAbsolute(path)) return `the server of ${config} has not run on this machine yet`;
+  const beside = resolve(dirname(config), path);
+  const cause = `${config} gives the relative path ${path}, so run this command in the server's working directory`;
+  return existsSync(beside)
+    ? `${cause}. If that is ${resolve(dirname(config))}, you can also name ${beside}`
+    : cause;
+}
+
+function checkExists(directory: string, advice: string): void {
+  try {
+    statSync(directory);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT")
+      throw new CliError(`there is no spool directory ${directory}; ${advice}`);
+    const remedy = code === "EACCES" ? "; run this command with sudo, or as the server's user" : "";
+    throw new CliError(`cannot read the spool directory: ${messageOf(error)}${remedy}`);
+  }
+}
+
+/** The paths are as the configuration gives them, and may be relative. */
 function configured(file: string | undefined): string[] {
-  if (file === undefined) return [resolve("spool")];
+  if (file === undefined) return ["spool"];
   const { options } = loadServerConfig(file);
   const { remotes, port } = options.leafnodes;
   const sites = new Set(port === 0 ? [] : remotes.map(({ account }) => account));
   const spools = wantedSpools(options, remotes, undefined, sites);
-  const directories = spools.flatMap(({ directory }) => (directory ? [resolve(directory)] : []));
+  const directories = spools.flatMap(({ directory }) => directory || []);
   if (directories.length > 0) return [...new Set(directories)];
   throw new CliError(`${file} has no spool with store: file; /linkz shows spools in memory`);
 }

@@ -69,7 +69,7 @@ export function printCsv(
   const filters = filtersOf(name, subject);
   return withManager(to, async ({ api }) => {
     const filter = await chooseFilter(api, filters);
-    const count = await writeCsv(api, { ...flags, filter }, (text) =>
+    const count = await writeCsv(api, { ...flags, filter, warn }, (text) =>
       writeTo(process.stdout, text),
     ).catch(cannot("export all readings"));
     if (count > 0) return;

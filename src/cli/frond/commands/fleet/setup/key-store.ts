@@ -8,11 +8,12 @@ import type { FleetAccount, Permissions, Users } from "../../../../../office/set
 import { crypto, type Entry, NscStore } from "../../../client/nsc-store.ts";
 import { CliError } from "../../../errors.ts";
 import { addAccount, changeAccount, DEVICE_ROLE } from "../../auth/account.ts";
-import { keyOf, resign, scopeOf, signingKeys } from "../../auth/claims.ts";
+import { keyOf, resign, scopeOf, signingKeys, texts } from "../../auth/claims.ts";
 import { type Place, userIssuer } from "../../auth/issuer.ts";
 import { checkLetterCase, credsOf, sortUsers } from "../../auth/many-users.ts";
 import { addOperator, configText } from "../../auth/operator.ts";
 import { revokedAt, waitForLaterDate } from "../../auth/revocation.ts";
+import { isTextSubset } from "../../../../../core/index.ts";
 
 const LOGINS_AT_ONCE = 100;
 const TYPES = "allowed_connection_types";
@@ -88,6 +89,20 @@ export function accountOf(folder: FleetFolder): FleetAccount {
       const text = decoratedJwt(login);
       const jwt = decodeWhole(crypto, text, keysIfKnown(account.token.keys, text));
       return jwt.ok && revokedAt(account, jwt.claims) === null;
+    },
+    deviceMay(name, action, subject) {
+      const scope = signingKeys(account.token)
+        .map(membersOf)
+        .find(({ role }) => role === DEVICE_ROLE);
+      const rules = membersOf(membersOf(scope?.["template"])[action === "publish" ? "pub" : "sub"]);
+      const listOf = (list: string) =>
+        texts(rules[list]).map((rule) => rule.replaceAll("{{name()}}", () => name));
+      const covers = (rule: string): boolean => isTextSubset(subject, rule);
+      const allow = listOf("allow");
+      // Only a server can expand the other templates.
+      const isAllowed =
+        allow.length === 0 || allow.some((rule) => rule.includes("{{") || covers(rule));
+      return isAllowed && !listOf("deny").some(covers);
     },
     devices: (names) => usersOf(place, names, DEVICE_ROLE),
   };

@@ -1,0 +1,30 @@
+/** Refuses a device's configuration whose mirror would stay empty, because the login cannot serve it. */
+import { printable } from "../../../core/index.ts";
+import { unservedMirrors } from "../../../server/fleet/mirror-rights.ts";
+import type { DeviceConfig } from "../device-config.ts";
+import { SetupError } from "../errors.ts";
+import type { FleetFolder } from "../folder.ts";
+import type { FleetAccount } from "../office.ts";
+
+/** The account is read only if a device has a mirror or source, because `push` needs no key store otherwise. */
+export function checkMirrors(
+  { record }: FleetFolder,
+  config: DeviceConfig,
+  devices: readonly string[],
+  accountOf: () => FleetAccount,
+): void {
+  let account: FleetAccount | undefined;
+  for (const { config: group, has } of config.chosenGroups)
+    for (const name of devices.filter(has)) {
+      const { options, remote } = group.managed;
+      const [first] = unservedMirrors(options, remote, (action, subject) =>
+        (account ??= accountOf()).deviceMay(name, action, subject),
+      );
+      if (first === undefined) continue;
+      const lines = [
+        `${first.what} would stay empty, because the login of ${name} lacks permissions. To grant them to all devices, run:`,
+        `  frond auth account keys edit ${record.name} device --operator ${record.name} ${first.flags}`,
+      ];
+      throw new SetupError(lines.map((line) => printable(line)).join("\n"));
+    }
+}
