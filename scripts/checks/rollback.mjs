@@ -1,9 +1,11 @@
 /**
- * Runs `test/upgrade/release/alternation.ts` with an earlier commit, which is built from the git history once.
+ * Runs `test/upgrade/release/alternation.ts` and the rollback of `sample-kept.ts` with an earlier commit, which is built from the git history once.
  *
  *     node scripts/checks/rollback.mjs [COMMIT]     the default is the previous release
  */
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { commitSide } from "../../bench/lib/servers.mjs";
 
@@ -22,3 +24,12 @@ const { alternate } = await import(
   new URL("../../dist/test/upgrade/release/alternation.js", import.meta.url).href
 );
 console.log(`${alternate(StreamCatalog)} rollbacks to ${version} kept all messages`);
+/** @type {{ startServer: unknown }} */
+const { startServer } = await import(pathToFileURL(`${root}/dist/src/server/index.js`).href);
+/** @type {{ rollBackKept: (dir: string, start: unknown) => Promise<void> }} */
+const { rollBackKept } = await import(
+  new URL("../../dist/test/upgrade/release/sample-kept.js", import.meta.url).href
+);
+const dir = mkdtempSync(join(tmpdir(), "frond-rollback-"));
+await rollBackKept(dir, startServer).finally(() => rmSync(dir, { recursive: true }));
+console.log(`${version} sent no kept message again`);

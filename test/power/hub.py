@@ -21,7 +21,8 @@ DECLINE = ('"always"', '"interval"')
 
 
 class Fleet:
-    def __init__(self, env, *edits, folder="card/hub", device_folder="pump"):
+    def __init__(self, env, *edits, folder="card/hub", device_folder="pump", hub_program=None):
+        self.hub_program = hub_program
         self.env, self.card, self.folder, self.sent = env, Card(env), folder, 0
         self.device_folder = device_folder
         self.frond("fleet create acme --hub 127.0.0.1 " + " ".join(f"--{name} {env.port(name)}" for name in PORTS))
@@ -56,15 +57,15 @@ class Fleet:
         self.frond("fleet create acme")
         self.frond(f"fleet install acme/hubs/127.0.0.1.tar --dir {self.folder}")
 
-    def _start(self, folder, variables=""):
-        command, name = f"env -C {folder} {variables} {self.env.sut_cmd}", f"server{len(self.env.servers)}"
+    def _start(self, folder, variables="", program=None):
+        command, name = f"env -C {folder} {variables} {program or self.env.sut_cmd}", f"server{len(self.env.servers)}"
         server = Server(self.env, command, "", name, ["-c", "server.conf"], wait=False)
         self.env.servers.append(server)
         server.wait_log("Server is ready", TIMEOUT)
         return server
 
     def start_hub(self, variables=""):
-        self.hub = self._start(self.folder, variables)
+        self.hub = self._start(self.folder, variables, self.hub_program)
 
     def start_device(self):
         self.device = self._start(self.device_folder)
@@ -247,6 +248,47 @@ def hub_is_restored_on_a_smaller_disk(env, _rng):
     eq(fleet.next_job(), "after")
 
 
+def nats_server_hub_is_repaired_after_a_cut(env, _rng):
+    """Follows the recipe for a restored hub. The device sleeps through the second cut and its repair."""
+    fleet = Fleet(env, hub_program=env.ref_cmd)
+    fleet.start_device()
+    fleet.read(20)
+    fleet.drain()
+    fleet.hub.stop()
+    for path in fleet.card.path.rglob("*"):
+        descriptor = os.open(path, os.O_RDONLY)
+        os.fsync(descriptor)
+        os.close(descriptor)
+    fleet.start_hub()
+
+    def audit(flags=""):
+        return json.JSONDecoder().raw_decode(fleet.manage(f"audit --since 7d --json {flags}"))[0][0]
+
+    def becomes_complete(flags=""):
+        end = time.monotonic() + TIMEOUT
+        while (row := audit(flags))["state"] != "complete":
+            true(time.monotonic() < end, f"the audit with {flags or 'no flag'} finds {row}")
+        eq([fleet.stored(), fleet.api("STREAM.INFO.READINGS")["state"]["messages"]], [fleet.sent] * 2)
+
+    fleet.read(200)
+    fleet.drain()
+    eq(audit()["state"], "complete")
+    fleet.cut()
+    lost = fleet.sent - fleet.stored()
+    true(lost > 0, "the cut has lost no reading")
+    env.wait("the device's answer", lambda: audit()["state"] != "unknown", TIMEOUT)
+    eq([(gap["count"], gap["cause"]) for gap in audit("--repair")["gaps"]], [(lost, "missing_at_hub")])
+    becomes_complete("--repair")
+    fleet.read(100)
+    fleet.drain()
+    fleet.device.stop()
+    fleet.cut()
+    true(fleet.stored() < fleet.sent, "the second cut has lost no reading")
+    true(audit("--repair")["state"] != "complete", "a guess")
+    fleet.start_device()
+    becomes_complete()
+
+
 def hub_survives_a_start_with_a_wrong_date(env, _rng):
     fleet = Fleet(env)
     fleet.start_device()
@@ -302,4 +344,5 @@ HUB_CASES = [
     hub_survives_a_start_with_a_wrong_date,
     hub_works_again_after_a_tight_disk,
     hub_is_restored_on_a_smaller_disk,
+    nats_server_hub_is_repaired_after_a_cut,
 ]

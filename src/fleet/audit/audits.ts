@@ -24,7 +24,7 @@ export interface Readings {
   /** The status's `history`. */
   history(asked: number, isFull: boolean): string;
   /** See `History.doubt`. */
-  doubt(downtime: Millis): void;
+  doubt(from: number): void;
   /** `refusal` is "" for a success, and null if the repair is to be tried again. */
   repair(repair: Repair, done: (refusal: string | null, count: number) => void): void;
 }

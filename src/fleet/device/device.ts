@@ -154,9 +154,9 @@ export class Device implements HubLinkOwner {
     if (this.hub !== null) this.#reporter.sendNow(this.host.now(), asked);
   }
 
-  otherStoreSeen(when: "first" | "since"): void {
+  otherStoreSeen(since: number): void {
     if (this.queue.isStandIn) return;
-    this.host.readings()?.doubt(when === "first" ? Infinity : this.queue.clock.downtime);
+    this.host.readings()?.doubt(since);
     this.#reporter.historyChanged();
   }
 

@@ -76,7 +76,7 @@ export interface HubLinkOwner {
   hubTimeMeasured(hubTime: HubTime): void;
   statusStored(): void;
   /** See `noteReceipt`. */
-  otherStoreSeen(when: "first" | "since"): void;
+  otherStoreSeen(since: number): void;
   readonly audits: { asked(): void };
 }
 

@@ -34,18 +34,18 @@ export function noteRewind(state: State, { consumerSeq, seq, time }: Delivery): 
 
 /**
  * A receipt names the sequence of the device's previous status, which another store may have sent.
- * The result says whether it has: before this store's `first` status, or `since` its last one.
+ * If it has, the result is the date of this store's last receipt, or 0 if there was none. Otherwise it is null.
  */
-export function noteReceipt(state: State, header: string, time: number): "first" | "since" | null {
+export function noteReceipt(state: State, header: string, time: number): number | null {
   const [seq = 0, previous = 0] = ["Nats-Sequence", "Nats-Last-Sequence"].map(
     (name) => Number(getHeader(header, name)) || 0,
   );
   if (seq === 0) return null;
   const isOther = state.unconfirmed_statuses <= 1 && previous > state.status_seq;
-  const when = state.status_seq === 0 ? "first" : "since";
-  if (isOther && when === "since") state.other_store_at = time;
-  [state.status_seq, state.unconfirmed_statuses] = [seq, 0];
-  return isOther ? when : null;
+  const before = state.receipt_at;
+  if (isOther && state.status_seq > 0) state.other_store_at = time;
+  [state.status_seq, state.unconfirmed_statuses, state.receipt_at] = [seq, 0, time];
+  return isOther ? before : null;
 }
 
 /** When the device last missed commands that another store has taken, by the hub's clock, or 0. */

@@ -40,6 +40,8 @@ const STATE_JSON = json.record("state", {
   /** The stream sequence of the last status that got a receipt, and the number of statuses since. */
   status_seq: int,
   unconfirmed_statuses: int,
+  /** The hub's date in that receipt. */
+  receipt_at: int,
   /** When another store of this device was last noticed. */
   other_store_at: int,
   /** Another store has taken the commands of these subjects up to this sequence. */

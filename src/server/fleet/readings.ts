@@ -17,7 +17,7 @@ export function readingsOf({ spool }: LinkSpool): Readings {
       return queue.log.index.next(0) || Infinity;
     },
     history: (asked, isFull) => queue.history.report(queue.waiting, asked, isFull),
-    doubt: (downtime) => queue.history.doubt(downtime),
+    doubt: (from) => queue.history.doubt(from),
     repair({ run, after, date, ranges, unsure }, done) {
       // The spool's own folder may open later.
       if (queue.log.failure !== null) return done(null, 0);

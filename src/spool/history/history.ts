@@ -224,14 +224,24 @@ export class History {
     this.#log.requestBatch();
   }
 
-  /** The hub has had a status from another copy of the device. It ran for at most `downtime` before this run. */
-  doubt(downtime: Millis): void {
-    const to = (downtime === Infinity ? this.#origin : this.#run)?.date;
+  /** The hub has had a status from another disk of the device since this date, or with 0 before the history began. */
+  doubt(from: number): void {
+    const to = (from === 0 ? this.#origin : this.#run)?.date;
     if (to === undefined || !this.isAudited) return;
-    const from = Math.max(0, to - downtime);
-    if (this.entries.some((one) => one.kind === "unknown" && one.from <= from && one.to >= to))
+    if (
+      this.entries.some(
+        (one) => one.kind === "unknown" && one.from <= from && one.to >= Math.max(from, to),
+      )
+    )
       return;
-    this.add({ kind: "unknown", count: 0, first: 0, last: 0, from, to });
+    this.add({
+      kind: "unknown",
+      count: 0,
+      first: 0,
+      last: 0,
+      from,
+      to: from < to ? to : this.#clocks.date(),
+    });
   }
 
   /** Whether the range has sequences that the hub is not expected to have. */

@@ -193,19 +193,19 @@ export class Kept implements Retention {
     return this.time > 0 && segment.last > Math.max(this.floor, this.#released);
   }
 
-  take(segment: Segment): boolean {
-    if (this.time === 0 || segment.last <= this.floor) return false;
+  take(segment: Segment): string | null {
+    if (this.time === 0 || segment.last <= this.floor) return null;
     const [{ last, size }, date] = [segment, Math.round(Math.abs(this.#clocks.date()))];
     const name = `${segment.name}.${last}.${date}`;
     try {
       this.#disk.rename(segment.path, `${this.folder}/${name}`);
     } catch (error) {
-      return onDiskFailure(error, false);
+      return onDiskFailure(error, null);
     }
     this.files.push({ name, last, date, size });
     this.files.sort((a, b) => a.last - b.last);
     this.#checkedAt = -Infinity;
-    return true;
+    return this.folder;
   }
 
   destroyed(last: number): void {

@@ -199,7 +199,9 @@ export class Compactor {
       const path = this.#obsolete[0] as string;
       const offered = this.#offered.get(path);
       this.#offered.delete(path);
-      if (offered === undefined || retention?.take(offered) !== true) {
+      const folder = (offered && retention?.take(offered)) ?? null;
+      if (folder !== null) yield (done) => disk.syncFolder(folder, done);
+      else {
         if (offered !== undefined) retention?.destroyed(offered.last);
         yield (done) => disk.remove(path, done);
       }

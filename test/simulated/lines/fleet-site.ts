@@ -48,6 +48,8 @@ export interface FleetSiteOptions extends LineOptions {
   readonly account?: string;
   /** Further lines of the device's file. */
   readonly device?: string;
+  /** The spool uses the device's disk, and the hub has a disk too. */
+  readonly hasFiles?: boolean;
   /** Supplies the device's whole configuration, and sees its server before each start. */
   readonly owner?: { load(): LoadedOptions; created(server: FrondServer): void };
 }
@@ -64,6 +66,7 @@ export class FleetSite {
   readonly line: Line;
   readonly random: Random;
   disk!: InstanceType<typeof SimulatedDisk>;
+  hubDisk: InstanceType<typeof SimulatedDisk> | null = null;
   readonly log: string[] = [];
   /** What the device's programs have received, as `subject body`. */
   readonly got: string[] = [];
@@ -90,28 +93,46 @@ export class FleetSite {
     this.line = new lines.Line(options, random.fork());
     seedMathRandom(options.seed ?? 1);
     this.swapCard();
+    if (options.hasFiles) this.hubDisk = this.newDisk();
   }
 
   /** The device gets an empty disk. Stop it first. */
   swapCard(): void {
+    this.disk = this.newDisk();
+  }
+
+  newDisk(): InstanceType<typeof SimulatedDisk> {
     const { random } = this;
     const after = (delay: number, task: () => void) => {
       const alarm = clock.after(delay, task);
       return () => clock.cancel(alarm);
     };
-    this.disk = new SimulatedDisk({
+    const disk = new SimulatedDisk({
       after,
       defer: (task) => after(0, task),
       random: () => random.next(),
       log() {},
     });
-    Object.assign(this.disk, { writeDelay: 5, syncDelay: 30 });
+    return Object.assign(disk, { writeDelay: 5, syncDelay: 30 });
   }
 
   /** Starts the hub with its streams. The device is still off. */
   static async start(t: TestContext, options: FleetSiteOptions): Promise<FleetSite> {
     const site = new FleetSite(options);
     t.after(() => site.#stop());
+    await site.startHub();
+    await site.init();
+    return site;
+  }
+
+  async stopHub(): Promise<void> {
+    this.line.isHubDown = true;
+    await this.#stopServer(this.hub);
+    this.line.reset();
+  }
+
+  async startHub(): Promise<void> {
+    const options = this.#options;
     const { publish, subscribe } = names.devicePermissions("pump");
     const allow = publish.filter(
       (one) =>
@@ -119,22 +140,21 @@ export class FleetSite {
         !(options.deniesStatus && one.startsWith("fleet.status.")),
     );
     const permissions = options.isUnrestricted ? {} : { publish: allow, subscribe };
-    site.hub = await site.#start(
+    this.hub = await this.#start(
       `server_name: hub, jetstream { max_mem: 1GB }, leafnodes { port: 7422, no_advertise: true }
        ${options.hub ?? ""}
        accounts { A { ${options.account ?? ""}
  jetstream: enabled, users: [{ user: office, password: p }, { user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
-      () => site.hubClockError,
+      () => this.hubClockError,
     );
-    site.office = new ProgramClients(site.hub, () => true).of("A");
-    site.statusWatch = site.office.subscribe("fleet.status.pump", (m) =>
-      site.statuses.push({ at: clock.now, status: m.json() }),
+    this.office = new ProgramClients(this.hub, () => true).of("A");
+    this.statusWatch = this.office.subscribe("fleet.status.pump", (m) =>
+      this.statuses.push({ at: clock.now, status: m.json() }),
     );
-    site.manager = new fleets.FleetManager(
-      await finished(connectInProcess(site.hub, { user: "office", pass: "p" })),
+    this.manager = new fleets.FleetManager(
+      await finished(connectInProcess(this.hub, { user: "office", pass: "p" })),
     );
-    await site.init();
-    return site;
+    this.line.isHubDown = false;
   }
 
   /** Starts the hub and the device on a mobile line, and lets the link settle. */
@@ -328,10 +348,13 @@ export class FleetSite {
       origin,
       takesClients: false,
       defaultStore: "memory",
+      ...(this.hubDisk && {
+        standInDisks: { streams: this.hubDisk, spools: this.#poweredDisk() },
+      }),
     });
     server.fleet.openDisk = () => Promise.resolve(this.#poweredDisk());
     owner?.created(server);
-    await settled(server.start());
+    await settled(server.start(), this.#options.hasFiles ? 50 : 1);
     return server;
   }
 

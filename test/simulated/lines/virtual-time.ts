@@ -72,14 +72,14 @@ export async function run(time: number): Promise<void> {
   await runUntil(() => false, time);
 }
 
-/** Awaits work that loads modules or needs immediates, while hardly any time passes. */
-export async function settled<T>(work: Promise<T>): Promise<T> {
+/** Awaits work that loads modules or needs immediates, while time passes only in steps of at most `step`. */
+export async function settled<T>(work: Promise<T>, step = 1): Promise<T> {
   const state = { isSettled: false };
   const result = work.finally(() => (state.isSettled = true));
   result.catch(() => {});
   while (!state.isSettled) {
     await realTurn();
-    if (clock.nextAt <= clock.now + 1) clock.runUntil(clock.nextAt);
+    if (clock.nextAt <= clock.now + step) clock.runUntil(clock.nextAt);
   }
   return result;
 }

@@ -12,6 +12,7 @@ import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleDevices } from "./sample-devices.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
 import { writeSampleFullQueue } from "./sample-full-queue.ts";
+import { writeSampleKept } from "./sample-kept.ts";
 import { writeSampleLateStart } from "./sample-late-start.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
 import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
@@ -67,6 +68,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleShare(folder);
   await writeSampleLateStart(folder);
   await writeSampleSite(folder);
+  await writeSampleKept(folder);
   await writeSampleFullQueue(folder);
   await writeKilledStore(folder);
   writeSampleOffice(folder);

@@ -17,6 +17,7 @@ import {
   STREAM_FOLDERS,
   type StoredStream,
 } from "./sample-stores.ts";
+import { countingHub, keepingLeaf, KEPT, PURGED } from "./sample-kept.ts";
 import { AT_SITE, startSite } from "./sample-site.ts";
 import { PATIENT } from "../../support/until.ts";
 
@@ -176,6 +177,30 @@ for (const release of ["format-1", ...releasesWith("site")]) {
       const subjects = await Array.fromAsync(messages, ({ subject }) => subject);
       // The alarm was stored last.
       deepEqual(subjects, AT_SITE.toReversed());
+    },
+  );
+}
+
+for (const release of ["format-1", ...releasesWith("kept")]) {
+  test(
+    `${release}: a spool has its list of losses, and sends its kept messages on request`,
+    LIMIT,
+    async (t) => {
+      const { hub, got } = await countingHub();
+      t.after(() => hub.stop());
+      const leaf = await keepingLeaf(copyOf(release, "kept"), hub.leafUrl);
+      t.after(() => leaf.stop());
+      const [spool] = leaf.spools;
+      deepEqual(
+        spool?.losses?.map(({ reason, count }) => [reason, count]),
+        [["purged", PURGED]],
+      );
+      deepEqual([spool.msgs, await spool.resend({ since: new Date(0) })], [0, KEPT]);
+      while (got.length < KEPT) await sleep(10);
+      deepEqual(
+        got,
+        Array.from({ length: KEPT }, (_, n) => n),
+      );
     },
   );
 }

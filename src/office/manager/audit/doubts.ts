@@ -4,6 +4,9 @@ import type { Bounds } from "./bounds.ts";
 import type { Finding } from "./judge.ts";
 import type { Group, Seen } from "./seen.ts";
 
+/** A device follows the hub's clock if its own differs by more. */
+const CLOCK_TOLERANCE = 2000;
+
 type Doubt = Finding<UnknownCause>;
 
 /** `isFresh`: the device has answered this audit. */
@@ -17,12 +20,14 @@ export async function doubtsOf(seen: Seen, bounds: Bounds, isFresh: boolean): Pr
     const to = origin.date > 0 ? origin.date : await bounds.latest(origin.first);
     doubts.push({ cause: origin.first > 1 ? "no_history" : "other_disk", from: 0, to });
   }
-  for (const group of seen.forgotten.values())
-    doubts.push({
-      cause: "other_disk",
-      from: await bounds.earliest(group.lowest),
-      to: nextRun(group),
-    });
+  for (const group of seen.forgotten.values()) {
+    // The disk was copied, or lost its power, after the last reading that precedes the next run.
+    const at = runs.findIndex(({ date }) => date <= 0 || date >= group.lastTime - CLOCK_TOLERANCE);
+    const [before, next] = [runs.at(at < 0 ? -1 : at - 1), runs[at]];
+    const last = next === undefined ? 0 : await bounds.timeOf(next.first - 1);
+    const from = at === 0 ? 0 : Math.max(0, last, before?.date ?? 0);
+    doubts.push({ cause: "other_disk", from, to: nextRun(group) });
+  }
   // Two runs have used the same sequences, and the status no longer says which one was continued.
   const older = [...seen.older.values()].sort((a, b) => a.lowest - b.lowest);
   for (const [at, group] of older.entries()) {

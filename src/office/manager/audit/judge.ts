@@ -23,7 +23,7 @@ export interface Finding<Cause> {
   to: number;
 }
 
-export type Gap = Finding<GapCause> & { count: number };
+export type Gap = Finding<GapCause> & { readonly count: number };
 
 export interface Verdict {
   readonly gaps: Gap[];
@@ -32,6 +32,13 @@ export interface Verdict {
   readonly missing: Range[];
   /** The verdict holds only if the stream was read from this date on. */
   needsFrom: number;
+}
+
+/** `count` sequences within `hole`, which are among those of `ranges`. */
+interface Unexplained {
+  hole: Range;
+  count: number;
+  ranges: Range[];
 }
 
 const isExpected = ({ kind }: HistoryEntry): boolean => kind !== "exempt" && kind !== "unchecked";
@@ -86,6 +93,7 @@ export class Judge {
   readonly #last: number;
   /** The sequences that an entry has explained. */
   readonly #taken: Range[] = [];
+  readonly #unexplained: Unexplained[] = [];
 
   constructor(seen: Seen, bounds: Bounds, scope: Scope) {
     this.#seen = seen;
@@ -114,7 +122,8 @@ export class Judge {
       this.#take(range);
     }
     for (const hole of this.#holes([this.#first, this.#last]))
-      await this.#lacks(hole, sizeOf(hole));
+      this.#noteUnexplained(hole, sizeOf(hole), [hole]);
+    for (const one of this.#joined(numbered.filter(isExpected))) await this.#lacks(one);
     this.verdict.gaps.sort((a, b) => a.from - b.from);
     return this.verdict;
   }
@@ -152,17 +161,13 @@ export class Judge {
     }
     if (rest === 0) return;
     const holes = trimmed(this.#holes(inPeriod));
-    const longest = holes[0] as Range;
+    // Any of the holes may be the missing ones.
+    const span = this.#holes(inPeriod).reduce(([first], [, last]): Range => [first, last]);
     const { since, recordStart } = this.#scope;
     if (began < recordStart && since >= recordStart) {
       const to = await this.#bounds.latest(inPeriod[1]);
       this.verdict.unknown.push({ cause: "expired", from: since, to });
-    } else
-      await this.#lacks(
-        sizeOf(longest) >= rest ? longest : inPeriod,
-        Math.min(rest, holesInPeriod),
-        holes,
-      );
+    } else this.#noteUnexplained(span, Math.min(rest, holesInPeriod), holes);
   }
 
   async #report(entry: HistoryEntry, count: number): Promise<void> {
@@ -190,7 +195,40 @@ export class Judge {
     this.#add({ cause: isDiscard ? "discarded" : (kind as GapCause), count, from, to });
   }
 
-  async #lacks(hole: Range, count: number, ranges: readonly Range[] = [hole]): Promise<void> {
+  #noteUnexplained(hole: Range, count: number, ranges: Range[]): void {
+    const last = this.#unexplained.at(-1);
+    if (last === undefined || this.#unexplained.length < MAX_GAPS)
+      this.#unexplained.push({ hole, count, ranges });
+    else {
+      last.hole = [Math.min(last.hole[0], hole[0]), Math.max(last.hole[1], hole[1])];
+      last.count += count;
+      if (last.ranges.push(...ranges) > 4 * MAX_RANGES) last.ranges = trimmed(last.ranges);
+    }
+  }
+
+  /** One stretch that the hub has lost stays one gap, although it had replaced values or a publisher's own IDs. */
+  #joined(expected: readonly HistoryEntry[]): Unexplained[] {
+    const joined: Unexplained[] = [];
+    for (const next of this.#unexplained.toSorted((a, b) => a.hole[0] - b.hole[0])) {
+      const previous = joined.at(-1);
+      const between = [previous?.hole[1] ?? 0, next.hole[0]] as const;
+      const [absent] = this.#seen.holes(...between);
+      const isOneStretch =
+        previous !== undefined &&
+        absent !== undefined &&
+        sizeOf(absent) === sizeOf(between) &&
+        !expected.some(({ first, last }) => first <= between[1] && last >= between[0]);
+      if (!isOneStretch) joined.push({ ...next });
+      else {
+        previous.hole = [previous.hole[0], next.hole[1]];
+        previous.count += next.count;
+        previous.ranges = [...previous.ranges, ...next.ranges, between];
+      }
+    }
+    return joined;
+  }
+
+  async #lacks({ hole, count, ranges }: Unexplained): Promise<void> {
     const [bounds, { since, recordStart, retainedFrom }] = [this.#bounds, this.#scope];
     const [from, to] = [await bounds.earliest(hole[0]), await bounds.latest(hole[1])];
     // An urgent reading may have been stored long before its neighbours.
@@ -213,9 +251,7 @@ export class Judge {
   #add(gap: Gap): boolean {
     const [{ gaps }, { since, until }] = [this.verdict, this.#scope];
     if (gap.to < since || gap.from >= until) return false;
-    const previous = gaps.at(-1);
-    if (gaps.length < MAX_GAPS || previous?.cause !== gap.cause) gaps.push(gap);
-    else [previous.count, previous.to] = [previous.count + gap.count, gap.to];
+    gaps.push(gap);
     return true;
   }
 

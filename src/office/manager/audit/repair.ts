@@ -9,6 +9,17 @@ import type { Range, Seen } from "./seen.ts";
 
 const OPEN_END = 2 ** 50;
 
+/** Joins the ranges that touch or overlap. */
+function united(ranges: readonly Range[]): Range[] {
+  const all: [number, number][] = [];
+  for (const [first, last] of ranges.toSorted(([a], [b]) => a - b)) {
+    const previous = all.at(-1);
+    if (previous === undefined || first > previous[1] + 1) all.push([first, last]);
+    else previous[1] = Math.max(previous[1], last);
+  }
+  return all;
+}
+
 /**
  * Null if there is nothing to ask for. A device that was offline at `date`, the audit's start, may have
  * delivered more than its last status says. Only the device knows how much.
@@ -33,7 +44,7 @@ export function repairOf(
     run: origin.name + runs.at(-1)?.name,
     after: waiting?.first ?? last + 1,
     date,
-    ranges: trimmed(missing).flat(),
+    ranges: trimmed(united(missing)).flat(),
     unsure: unsure.flat(),
   };
 }

@@ -76,7 +76,7 @@ export class Seen {
   anchor = 0;
   lowest = Infinity;
   highest = 0;
-  /** The places of the readings next to missing ones, as far as the limit allows. */
+  /** The places of the readings next to missing ones or to another run, as far as the limit allows. */
   readonly places = new Map<number, Place>();
   /** By run, the readings of this spool that it does not remember. */
   readonly forgotten = new Map<string, Group>();
@@ -92,6 +92,7 @@ export class Seen {
   #pageNumber = -1;
   /** The names in the last ID, as a number and as text, and the sequences of that run. */
   readonly #run = { code: -1, name: "", isOwn: false, first: 0, last: 0 };
+  #previousRun = -1;
   readonly #previous = { id: 0, stream: "", seq: 0, time: 0 };
 
   constructor(history: SpoolHistory, reportedAt: number, since: number) {
@@ -117,10 +118,14 @@ export class Seen {
     if (time < this.#since && seq > this.anchor) this.anchor = seq;
     if (seq < this.lowest) this.lowest = seq;
     if (seq > this.highest) this.highest = seq;
-    if (seq !== previous.id + 1 && this.places.size < MAX_PLACES) {
+    if (
+      (seq !== previous.id + 1 || run.code !== this.#previousRun) &&
+      this.places.size < MAX_PLACES
+    ) {
       this.notePlace();
       this.places.set(seq, { stream, seq: streamSeq, time });
     }
+    this.#previousRun = run.code;
     previous.id = seq;
     previous.stream = stream;
     previous.seq = streamSeq;

@@ -1,0 +1,203 @@
+/** What an audit says after each kind of loss, and what a repair brings back. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { DAY, HOUR, MINUTE, SECOND } from "../fleet-site.ts";
+import { run } from "../virtual-time.ts";
+import { Audited, filesOf } from "./audited.ts";
+
+const byValue = (a: { value: number }, b: { value: number }): number => a.value - b.value;
+
+test("a restored hub has a gap, and two repairs bring each reading back once, with its ID and time", async (t) => {
+  const a = await Audited.start(t);
+  await a.deliver(20);
+  const backup = await a.restartHub();
+  await a.deliver(40, ["level", "alarm"]);
+  equal(await a.summary(), "complete");
+  const original = await a.stored();
+  await a.restartHub(backup);
+  await a.deliver(10);
+  await run(10 * MINUTE);
+  equal((await a.stored()).length, 30, "nothing is sent unasked");
+  const { gaps } = await a.audit();
+  equal(await a.summary(), "gaps, 40 missing_at_hub");
+  const [from, to] = [Date.parse(gaps[0]?.from ?? ""), Date.parse(gaps[0]?.to ?? "")];
+  const dateOf = (value: number): number => a.readings[value]?.date ?? NaN;
+  ok(
+    dateOf(19) - 2 <= from &&
+      from <= dateOf(20) + 2 &&
+      dateOf(59) - 2 <= to &&
+      to <= dateOf(60) + 2,
+  );
+  await a.cut();
+  for (let n = 0; n < 2; n++) equal((await a.audit({ repair: true })).repair?.state, "waiting");
+  await a.mend();
+  await run(10 * MINUTE);
+  equal((await a.audit({ repair: true })).repair, undefined);
+  deepEqual((await a.stored()).sort(byValue).slice(0, -10), original.sort(byValue));
+});
+
+test("a device that sleeps through a restore gets a repair for what it had delivered, and not for its backlog", async (t) => {
+  const a = await Audited.start(t);
+  await a.deliver(20);
+  const backup = await a.restartHub();
+  await a.deliver(40);
+  await a.cut();
+  await a.publish(15);
+  await a.site.stopDevice();
+  await a.restartHub(backup);
+  equal(await a.summary({ repair: true }), "unknown, no_contact");
+  equal(await a.summary({ until: new Date(a.readings[18]?.date ?? 0) }), "complete");
+  await run(HOUR);
+  await a.site.startDevice();
+  await a.mend();
+  equal(await a.summary(), "complete");
+  equal((await a.stored()).length, 75);
+  equal(a.spool.state.confirmed?.stream, 55);
+});
+
+test("discards and purges keep their causes and times over a power cut, and a backlog waits", async (t) => {
+  const a = await Audited.start(t, "max_msgs: 30");
+  await a.deliver(5);
+  await a.cut();
+  await a.publish(100);
+  await run(MINUTE);
+  equal(a.spool.spool.purge(), 30);
+  await a.publish(8, ["level", "door"]);
+  equal(a.spool.spool.purge("door"), 4);
+  await run(SECOND);
+  await a.site.cutPower();
+  await a.site.startDevice();
+  await a.mend();
+  const { gaps } = await a.audit();
+  equal(await a.summary(), "gaps, 70 discarded, 30 purged, 4 purged");
+  for (const [date, at] of [
+    [gaps[0]?.from, 5],
+    [gaps[0]?.to, 74],
+  ] as const)
+    ok(Math.abs(Date.parse(date ?? "") - (a.readings[at]?.date ?? 0)) <= 2);
+  deepEqual(a.site.statuses.at(-1)?.status["discards"], { max_msgs: 70 });
+  const since = new Date(Date.now());
+  await a.site.editStream("READINGS", { max_msgs: 9, discard: "new" });
+  await a.publish(3);
+  equal(await a.summary({ since }), "gaps, 3 waiting");
+});
+
+test("replaced values and a publisher's own IDs are no gaps, and hide none", async (t) => {
+  const a = await Audited.start(t);
+  const mix = ["level", "state", "own", "state"];
+  await a.deliver(40, mix);
+  await a.cut();
+  await a.publish(40, mix);
+  await a.mend();
+  const row = await a.audit();
+  deepEqual([row.state, row.unchecked], ["complete", 20]);
+  const backup = await a.restartHub();
+  await a.deliver(9, ["level", "own"]);
+  await a.restartHub(backup);
+  await a.drained();
+  equal(await a.summary({ repair: true }), "gaps, 5 missing_at_hub");
+  await a.drained();
+  equal(await a.summary(), "complete");
+  deepEqual(
+    (await a.stored()).slice(-9).map(({ value }) => value),
+    [80, 81, 82, 83, 84, 85, 86, 87, 88],
+  );
+});
+
+test("the time of a replaced or restored card is unknown, and later time is not", async (t) => {
+  for (const isRestored of [false, true]) {
+    const a = await Audited.start(t);
+    await a.deliver(10);
+    await a.site.stopDevice();
+    const image = filesOf(a.site.disk);
+    await a.site.wake();
+    await a.deliver(10);
+    await a.cut();
+    await a.publish(5);
+    await a.site.stopDevice();
+    await run(HOUR);
+    a.site.disk = await a.diskWith(isRestored ? image : new Map());
+    await a.site.startDevice();
+    await run(SECOND);
+    const since = new Date(Date.now());
+    await a.publish(30);
+    await a.mend();
+    equal(await a.summary(), "unknown, other_disk");
+    equal(await a.summary({ since: new Date(since.getTime() - MINUTE) }), "unknown, other_disk");
+    equal(await a.summary({ since }), "complete");
+    await a.site.stopDevice();
+  }
+});
+
+test("a card that has sent only a status leaves its time unknown too", async (t) => {
+  const a = await Audited.start(t);
+  await a.cut();
+  await a.publish(5);
+  await a.site.stopDevice();
+  a.site.swapCard();
+  await a.site.startDevice();
+  await a.mend();
+  equal(await a.summary(), "unknown, other_disk");
+});
+
+test("what the stream has evicted is expired, and only a purged stream is filled again", async (t) => {
+  const a = await Audited.start(t, "", {}, { max_age: HOUR * 1e6 });
+  await a.deliver(20);
+  await run(2 * HOUR);
+  await a.deliver(10);
+  equal(await a.summary({ since: HOUR }), "complete");
+  const row = await a.audit({ repair: true });
+  deepEqual([row.gaps[0]?.count, row.gaps[0]?.cause, row.repair], [20, "expired", undefined]);
+  await run(5 * MINUTE);
+  await a.site.api("STREAM.PURGE.READINGS");
+  equal(await a.summary({ since: HOUR, repair: true }), "gaps, 10 expired");
+  await a.drained();
+  equal(await a.summary({ since: HOUR }), "complete");
+  equal((await a.stored()).length, 10);
+});
+
+test("many starts with a wrong clock leave the record complete, also while the device sleeps", async (t) => {
+  const a = await Audited.start(t);
+  for (let n = 0; n < 30; n++) {
+    await a.site.stopDevice();
+    await run(10 * MINUTE);
+    a.site.clockError = n % 3 === 1 ? -3 * DAY : 0;
+    await a.site.startDevice();
+    await a.deliver(3);
+  }
+  equal(await a.summary(), "complete");
+  await a.site.stopDevice();
+  const until = new Date(a.readings.at(-1)?.date ?? 0);
+  await run(HOUR);
+  equal(await a.summary({ until }), "complete");
+  equal(await a.summary(), "unknown, no_contact");
+});
+
+test("the first status with a loss goes out although a flapping link has used up the budget", async (t) => {
+  const a = await Audited.start(t, "max_msgs: 3");
+  for (let n = 0; n < 30; n++) {
+    await a.site.stopDevice();
+    await a.site.wake();
+    await run(5 * SECOND);
+  }
+  const { length } = a.site.statuses;
+  for (const total of [7, 14]) {
+    for (let n = 0; n < 15; n++) await a.cut().then(() => a.mend());
+    await a.cut();
+    await a.publish(10);
+    await a.mend();
+    deepEqual(a.site.statuses.at(-1)?.status["discards"], { max_msgs: total });
+  }
+  ok(a.site.statuses.length - length < 15, "the other links get no status");
+});
+
+test("a device without keep_delivered says why it cannot repair", async (t) => {
+  const a = await Audited.start(t, "keep_delivered: 0");
+  const backup = await a.restartHub();
+  await a.deliver(5);
+  await a.restartHub(backup);
+  await a.drained();
+  const { repair } = await a.audit({ repair: true });
+  equal(repair?.state, "failed");
+  match(repair.text, /needs keep_delivered/);
+});
