@@ -16,7 +16,7 @@ export function readingsOf({ spool }: LinkSpool): Readings {
     get firstWaiting() {
       return queue.log.index.next(0) || Infinity;
     },
-    history: (asked, isFull) => queue.history.report(queue.waiting, asked, isFull),
+    history: (asked, isFull) => queue.history.report([queue.hidden, queue.waiting], asked, isFull),
     doubt: (from) => queue.history.doubt(from),
     repair({ run, after, date, ranges, unsure }, done) {
       // The spool's own folder may open later.

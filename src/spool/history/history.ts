@@ -287,7 +287,7 @@ export class History {
   }
 
   /** The text for a status, or "" outside a fleet. `asked` is as in `SpoolHistory`. */
-  report(waiting: HistoryEntry | null, asked: number, isFull: boolean): string {
+  report(unsaved: readonly (HistoryEntry | null)[], asked: number, isFull: boolean): string {
     if (this.#run === null) return "";
     const limit = isFull ? MAX_ENTRIES : ROUTINE.entries;
     return writeHistory({
@@ -295,7 +295,7 @@ export class History {
       runs: isFull ? this.#runs : this.#runs.slice(-ROUTINE.runs),
       entries: [
         ...merged(this.entries, limit, Math.abs(this.#clocks.date())),
-        ...(waiting === null ? [] : [waiting]),
+        ...unsaved.filter((entry) => entry !== null),
         ...(isFull ? this.#pauses : []),
       ],
       last: this.#log.lastSeq,

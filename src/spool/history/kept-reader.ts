@@ -69,6 +69,8 @@ export class KeptReader {
   readonly #record = new SpoolRecord();
   readonly #asked = new Ranges();
   readonly #skipped = new Ranges();
+  /** The originals of consecutive copies, and the sequence of the last copy. */
+  readonly #copies: { readonly first: number; last: number; seq: number }[] = [];
   /** The date of a delivery, and the oldest message that waited until then. */
   readonly #deliveries = new Map<number, number>();
   /** The range of the last message that was found, and the messages with other IDs that follow it. */
@@ -122,7 +124,10 @@ export class KeptReader {
   readonly #survey = (frame: ScannedFrame): void => {
     if (frame.kind === FRAME_RECORD && frame.seq >= this.#wanted.after) {
       const { copyOf } = this.#point(frame);
-      if (copyOf > 0) this.#skipped.add(copyOf);
+      const run = this.#copies.at(-1);
+      if (run?.seq === frame.seq - 1 && run.last === copyOf - 1)
+        [run.seq, run.last] = [frame.seq, copyOf];
+      else if (copyOf > 0) this.#copies.push({ first: copyOf, last: copyOf, seq: frame.seq });
     }
     if (frame.kind !== FRAME_NOTE) return;
     const body = new ByteReader(frame.bytes, frame.start, frame.end);
@@ -135,7 +140,7 @@ export class KeptReader {
         this.#skipped.add(numbers[at - 1] as number, numbers[at]);
   };
 
-  /** Leaves out what is older than `keep_delivered`, and what was delivered after the audit. */
+  /** Leaves out what is older than `keep_delivered`, what has a copy, and what was delivered after the audit. */
   #applyDeliveries(waiting: number): void {
     const [wanted, { time }] = [this.#wanted, this.#queue.kept];
     const waitingAt = (date: number): number =>
@@ -145,8 +150,11 @@ export class KeptReader {
     const expiry = Math.abs(this.#queue.date) - time * (1 + DATE_STEP);
     if (this.#deliveries.keys().some((at) => at < expiry))
       this.#skipped.add(0, waitingAt(expiry) - 1);
+    // The hub has lost a copy too if a sleeping device had delivered it before the audit.
+    const end = "ranges" in wanted && wanted.unsure.length > 0 ? waitingAt(wanted.date) - 1 : 0;
+    for (const { first, last, seq } of this.#copies)
+      if (seq > end) this.#skipped.add(Math.max(first, last - (seq - end) + 1), last);
     if (!("ranges" in wanted)) return;
-    const end = waitingAt(wanted.date) - 1;
     for (const [first, last] of wanted.ranges) this.#asked.add(first, last);
     for (const [first, last] of wanted.unsure)
       if (first <= end) this.#asked.add(first, Math.min(last, end));

@@ -55,6 +55,24 @@ test("a device that sleeps through a restore gets a repair for what it had deliv
   equal(a.spool.state.confirmed?.stream, 55);
 });
 
+test("a sleeping device also sends the readings again whose repair the hub has lost", async (t) => {
+  const a = await Audited.start(t);
+  const empty = await a.restartHub();
+  await a.deliver(10);
+  await a.restartHub(empty);
+  await a.drained();
+  await a.audit();
+  const backup = await a.restartHub();
+  await a.drained();
+  await a.audit({ repair: true });
+  await a.deliver(5);
+  await a.cut();
+  await a.restartHub(backup);
+  equal(await a.summary({ repair: true }), "gaps, 10 missing_at_hub, no_contact");
+  await a.mend();
+  deepEqual([await a.summary(), (await a.stored()).length], ["complete", 15]);
+});
+
 test("discards and purges keep their causes and times over a power cut, and a backlog waits", async (t) => {
   const a = await Audited.start(t, "max_msgs: 30");
   await a.deliver(5);

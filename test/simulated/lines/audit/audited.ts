@@ -19,7 +19,9 @@ const { scan } = await import("../../../../src/office/manager/scan.ts");
 
 // The office's pauses and timeouts must follow the virtual time too.
 timers.setTimeout = ((delay: number, value: unknown) =>
-  new Promise((resolve) => setTimeout(() => resolve(value), delay))) as typeof timers.setTimeout;
+  new Promise<unknown>((resolve) =>
+    setTimeout(() => resolve(value), delay),
+  )) as typeof timers.setTimeout;
 syncBuiltinESMExports();
 AbortSignal.timeout = (delay) => {
   const controller = new AbortController();
