@@ -668,8 +668,9 @@ interface SpoolOptions {
     readonly maxBytes: number;
     readonly maxMsgs: number;
     readonly maxAge: Millis;
-    readonly discard: "old" | "new";
+    readonly discard: "auto" | "old" | "new";
     readonly sync: Millis | "auto" | "always";
+    readonly keepDelivered?: Millis | undefined;
     /** Messages per second. */
     readonly rate: number;
     readonly noInterest: Millis | "keep" | "drop";
@@ -1150,7 +1151,7 @@ interface ConfigHost$1 {
     checkAccountJwt?(jwt: string): boolean;
     /** Whether a file or directory exists. */
     exists?(path: string): boolean;
-    /** Creates a directory and its parents. Returns an error text or null. */
+    /** Why a directory and its parents cannot be made, or null. It need not make them, because a start does. */
     makeDirectory?(path: string): string | null;
 }
 

@@ -1,10 +1,42 @@
 import { Authenticator, NatsConnection } from '@nats-io/transport-node';
 
+/** The result of an audit. Dates are RFC 3339. */
+type GapCause = "missing_at_hub" | "waiting" | "discarded" | "damaged" | "purged" | "expired";
+/** Readings that the hub lacks. They were published between `from` and `to`. */
+interface AuditGap {
+    readonly count: number;
+    readonly from: string;
+    readonly to: string;
+    readonly cause: GapCause;
+}
+type UnknownCause = "no_contact" | "no_history" | "other_disk" | "expired";
+/** A part of the period that the audit cannot check. */
+interface UnknownPeriod {
+    readonly from: string;
+    readonly to: string;
+    readonly cause: UnknownCause;
+}
+interface AuditRow {
+    readonly name: string;
+    /** `gaps`: the list is exact up to the device's last contact. `unknown`: it may be incomplete. */
+    readonly state: "complete" | "gaps" | "unknown";
+    readonly gaps: readonly AuditGap[];
+    readonly unknown: readonly UnknownPeriod[];
+    /** The device has sent about this many messages without its own ID in the period, which no audit can check. */
+    readonly unchecked: number;
+    /** With `repair`, if the device was asked for readings: the request's ID and state, and its answer if any. */
+    readonly repair?: {
+        readonly id: string;
+        readonly state: string;
+        readonly text: string;
+    };
+}
+
 /** The lasting faults that a device finds itself. */
-type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "unanswerable_request" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting";
+type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "unanswerable_request" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting" | "mirror_diverged" | "mirror_failing";
 
 /** What the manager concludes about a device. `other` is a reported problem without a known code. */
-type FoundProblemCode = "discards" | "spool_near_limit" | "credentials_expiring" | "credentials_expired" | "away_too_long" | "store_changed" | "consumer_settings" | "unreadable_status" | "other";
+type FoundProblemCode = "discards" | "spool_near_limit" | "credentials_expiring" | "credentials_expired" | "credentials_revoked" | "away_too_long" | "store_changed" | "consumer_settings" | "unreadable_status" | "other";
 type HubProblemCode = "stream_full" | "account_full" | "stray_commands" | "stale_max_age" | "ttl_refused" | "super_cluster";
 type ProblemCode = DeviceProblemCode | FoundProblemCode | HubProblemCode;
 interface Problem {
@@ -141,6 +173,17 @@ interface FleetManagerOptions {
     readonly timeout?: number | undefined;
 }
 
+interface AuditOptions {
+    /** The period of the publishes: a date, or the milliseconds before the hub's present time. */
+    readonly since: Date | number;
+    /** Exclusive. The default is the present. */
+    readonly until?: Date | number | undefined;
+    /** `*` in a name stands for any characters. The default is all devices. */
+    readonly devices?: readonly string[] | undefined;
+    /** Asks the devices for the readings that the hub lacks. The rows describe the state before that. */
+    readonly repair?: boolean | undefined;
+}
+
 interface InitOptions {
     /** How long a command stays valid, in milliseconds; 0 for no limit. The default is 7 days. */
     readonly maxAge?: number;
@@ -269,6 +312,8 @@ declare class FleetManager {
     results(id: string, options?: ResultsOptions): Promise<RequestRow[]>;
     /** Withdraws a request where the hub has not sent it, and resolves with all states. */
     cancel(id: string): Promise<RequestRow[]>;
+    /** Finds the readings of a period that the hub lacks. With `repair`, it asks the devices for them. */
+    audit(options: AuditOptions): Promise<AuditRow[]>;
     /** Deletes the commands that devices have taken. */
     prune(options?: PruneOptions): Promise<PruneReport>;
 }
@@ -277,9 +322,13 @@ export { AddError, FleetError, FleetManager, credsAuthenticator, nkeyAuthenticat
 export type {
   AddOptions,
   AddReport,
+  AuditGap,
+  AuditOptions,
+  AuditRow,
   FleetErrorCode,
   FleetManagerOptions,
   ForgetReport,
+  GapCause,
   InitOptions,
   InitReport,
   Problem,
@@ -294,4 +343,6 @@ export type {
   StreamDevice,
   StreamFleet,
   StreamReport,
+  UnknownCause,
+  UnknownPeriod,
 };

@@ -60,6 +60,10 @@ interface Device {
     readonly since: number;
     /** Why its last link closed, or "" if none has. */
     readonly closeReason: string;
+    /** "revoked" or "expired" if the server has refused its login since its last link. */
+    readonly refusal?: string;
+    /** The time of the last such attempt. */
+    readonly refusedAt?: number;
     readonly reconnects: number;
     /** Messages and payload bytes from and to the device, over all its links to this server. */
     readonly inMsgs: number;
@@ -161,7 +165,7 @@ interface LinkError {
     readonly detail: string;
 }
 
-/** What a spool has lost since the server started, and what it is about to lose. */
+/** What a spool has lost since its folder was created, and what it is about to lose. */
 interface SpoolHealth {
     /** The messages that wait. */
     readonly msgs: number;
@@ -1516,13 +1520,22 @@ interface LeafnodesSpoolsInput {
     readonly maxMsgs?: number | undefined;
     /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
     readonly maxAge?: number | string | undefined;
-    /** Which messages a full spool discards. Default: `old`. */
-    readonly discard?: "old" | "new" | undefined;
+    /**
+     * Which messages a full spool discards. `auto` evicts the oldest, but refuses an acknowledged
+     * publish or a message of another spool. Default: `auto`.
+     */
+    readonly discard?: "auto" | "old" | "new" | undefined;
     /**
      * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
      * duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
+    /**
+     * How long confirmed messages stay on the disk, so that they can be [sent
+     * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
+     * Default: `0s`.
+     */
+    readonly keepDelivered?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
     readonly rate?: number | undefined;
     /**
@@ -1774,7 +1787,10 @@ interface ProxyInput {
     readonly tls?: TlsInput | null | undefined;
 }
 interface LeafnodesSpoolInput {
-    /** The subjects to store and forward. Required. */
+    /**
+     * The subjects to store and forward. Only a site may omit them, to set the limits for the
+     * messages of other spools.
+     */
     readonly subjects?: string | readonly string[] | undefined;
     /** Where the messages are kept. Default: `file`. */
     readonly store?: "file" | "memory" | undefined;
@@ -1789,13 +1805,22 @@ interface LeafnodesSpoolInput {
     readonly maxMsgs?: number | undefined;
     /** Older messages are discarded. 0 means no limit. Default: `0s`. */
     readonly maxAge?: number | string | undefined;
-    /** Which messages a full spool discards. Default: `old`. */
-    readonly discard?: "old" | "new" | undefined;
+    /**
+     * Which messages a full spool discards. `auto` evicts the oldest, but refuses an acknowledged
+     * publish or a message of another spool. Default: `auto`.
+     */
+    readonly discard?: "auto" | "old" | "new" | undefined;
     /**
      * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
      * duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
+    /**
+     * How long confirmed messages stay on the disk, so that they can be [sent
+     * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
+     * Default: `0s`.
+     */
+    readonly keepDelivered?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
     readonly rate?: number | undefined;
     /**
@@ -1990,6 +2015,17 @@ interface ImportSourceInput {
 }
 
 type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
+/** Messages that a spool has removed without a confirmation. Old entries with the same reason are merged. */
+interface SpoolLoss {
+    readonly reason: "maxBytes" | "maxMsgs" | "maxAge" | "noInterest" | "damaged" | "purged";
+    readonly count: number;
+    /** Both are null for messages that the spool could not store. */
+    readonly firstSeq: number | null;
+    readonly lastSeq: number | null;
+    /** When the first and the last one were published, or null if that is not known. */
+    readonly from: Date | null;
+    readonly to: Date | null;
+}
 /** A spool at one moment. Counters start at 0 when the spool is opened. */
 interface SpoolState {
     /** Stored messages, including those in flight. */
@@ -2028,6 +2064,12 @@ interface SpoolState {
     readonly overheadBytes?: number;
     /** Messages that were lost to damaged files. */
     readonly damaged: number;
+    /** Like `discarded` and `damaged`, but since the spool's folder was created. */
+    readonly lost?: Readonly<Record<DiscardReason | "damaged", number>>;
+    /** The saved list of those losses, and of purges. */
+    readonly losses?: readonly SpoolLoss[];
+    /** The size of the closed files that `keep_delivered` keeps. */
+    readonly keptBytes?: number;
     /** A limit is reached, so new messages cause discards. */
     readonly isFull: boolean;
     /** Why the disk cannot be written, or "". */
@@ -2447,6 +2489,14 @@ interface ProgramSpool extends EventSpool, SpoolState {
     purge(options?: {
         readonly subject?: string;
     }): number;
+    /**
+     * Adds the messages of a period to the backlog again, as far as `keepDelivered` has kept them. It
+     * resolves with their number once all have found room. `until` is exclusive.
+     */
+    resend(options: {
+        readonly since: Date;
+        readonly until?: Date | undefined;
+    }): Promise<number>;
 }
 
 /**

@@ -15,7 +15,8 @@ import type { HistoryClocks } from "./history.ts";
 
 const KEPT_NOTE = "kept";
 /** Each batch replaces these two notes. Their earlier values stay in the segments, where a resend reads them. */
-export const [DROPPED_NOTE, DELIVERY_NOTE] = ["kept.dropped", "kept.delivery"];
+export const DROPPED_NOTE = "kept.dropped";
+export const DELIVERY_NOTE = "kept.delivery";
 const VERSION = "1";
 const FOLDER = "kept";
 const FILE_NAME = /^\d{10}-[0-9a-f]{8}\.log\.(\d+)\.(\d+)$/;
