@@ -166,11 +166,23 @@ export class OperatorAuthenticator implements Authenticator {
 
   /** Names the login in the refusal of an expired JWT, if that JWT and the signature are genuine. */
   #attribute(refusal: OperatorDecision, user: UserClaims, later: Later): OperatorDecision | null {
-    const { attempt } = refusal;
-    // A lookup would let a stranger's expired JWT cause requests. A known device's account is loaded.
-    const loaded = this.accounts.loaded(accountOf(user));
-    if (loaded?.signers.has(user.issuer) !== true) return refusal;
-    const { claims } = loaded;
+    if (!this.#isPinned(accountOf(user))) return refusal;
+    const arrived = (late: AccountLookup): void => {
+      const decision = this.#proveExpired(refusal, user, late, later);
+      if (decision !== null) later(decision);
+    };
+    const lookup = this.accounts.lookup(accountOf(user), arrived, refusal.attempt.request);
+    return lookup && this.#proveExpired(refusal, user, lookup, later);
+  }
+
+  #proveExpired(
+    refusal: OperatorDecision,
+    user: UserClaims,
+    lookup: AccountLookup,
+    later: Later,
+  ): OperatorDecision | null {
+    if (!lookup.ok || !lookup.account.signers.has(user.issuer)) return refusal;
+    const [{ attempt }, { claims }] = [refusal, lookup.account];
     if (!decodeAs(this.#crypto, attempt.credentials.jwt, readUser, claims.keys).ok) return refusal;
     const cause = isRevoked(claims.revocations, user.subject, user.issuedAt)
       ? "revoked"

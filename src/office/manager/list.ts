@@ -29,15 +29,17 @@ export function readFleet(api: JetStreamApi, stream: StreamInfo | ApiError): Pro
   });
 }
 
+async function readNames(api: JetStreamApi, fault: ApiError): Promise<StreamFleet> {
+  const names = await api.consumerNames().catch(() => Promise.reject(fault));
+  const devices = names.map((name) => ({ name, state: "unknown" as const, problems: [] }));
+  const gaps = [
+    `the state of all devices is unknown: cannot read ${COMMANDS_STREAM}: ${fault.message}`,
+  ];
+  return { now: Date.now(), maxAge: 0, devices, gaps, problems: [] };
+}
+
 async function readDevices(api: JetStreamApi, stream: StreamInfo | ApiError): Promise<StreamFleet> {
-  if (stream instanceof ApiError) {
-    const names = await api.consumerNames().catch(() => Promise.reject(stream));
-    const devices = names.map((name) => ({ name, state: "unknown" as const, problems: [] }));
-    const gaps = [
-      `the state of all devices is unknown: cannot read ${COMMANDS_STREAM}: ${stream.message}`,
-    ];
-    return { now: Date.now(), maxAge: 0, devices, gaps, problems: [] };
-  }
+  if (stream instanceof ApiError) return readNames(api, stream);
   const gaps: string[] = [];
   const clock = clockOf(stream);
   const offline = new Map<string, string>();

@@ -4,6 +4,7 @@ import { MIRROR_SUBJECT } from "../../fleet/contract/names.ts";
 import type { DeviceProblem } from "../../fleet/contract/status.ts";
 import { resultOf } from "../../fleet/device/headers.ts";
 import type { Device, ServerRequests } from "../../fleet/device/device.ts";
+import type { HubLink } from "../../fleet/device/hub-link.ts";
 import type { Command } from "../../fleet/device/queue.ts";
 import type { Remote } from "../../runtime/remotes/remote.ts";
 import type { FleetServer } from "./slot.ts";
@@ -15,7 +16,7 @@ const MAX_NAME = 255;
 export function mirrorProblems(
   server: FleetServer,
   remote: Remote,
-  { hub }: Device,
+  { hub }: { readonly hub: Pick<HubLink, "link" | "answerTime"> | null },
   now: Millis,
 ): DeviceProblem[] {
   const streams = [...(server.jetstream.service?.view?.account(remote.account)?.streams() ?? [])];

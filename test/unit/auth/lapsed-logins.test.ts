@@ -22,11 +22,11 @@ test("only a genuine JWT with its own signature counts as revoked or expired", a
   const expired = userToken(account, valid.public, {}, EXPIRED);
   deepEqual(
     [
-      await causeOf(proof(ofRevoked, revoked)),
       await causeOf(proof(expired, valid)),
+      await causeOf(proof(ofRevoked, revoked)),
       await causeOf(proof(userToken(account, valid.public), valid)),
     ],
-    ["wh1 revoked", "wh1 expired", "admitted"],
+    ["wh1 expired", "wh1 revoked", "admitted"],
   );
   const foreign = userToken(
     new Key("account"),

@@ -13,7 +13,9 @@ import {
 import { type StartOptions, startServer } from "../../../src/server/index.ts";
 import type { LeafPlatform } from "../../../src/runtime/platform.ts";
 import { fetchSecrets } from "../../../src/runtime/remotes/credentials.ts";
+import { credsText } from "../../../src/auth/keys/creds-text.ts";
 import { Key } from "../auth/fixtures.ts";
+import { MlDsaKey } from "../auth/ml-dsa-keys.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { until } from "../server/peers.ts";
 
@@ -160,4 +162,21 @@ test("a function that never returns fails its attempt at the timeout", async () 
     new AbortController().signal,
   );
   await rejects(fetching, /The token function failed: no result after 30s/);
+});
+
+test("browser: a function's credentials may have an ML-DSA key", async (t) => {
+  const [operator, account] = [new MlDsaKey("operator"), new MlDsaKey("account")];
+  const user = new MlDsaKey("user", 65);
+  const limits = { subs: -1, data: -1, payload: -1 };
+  const accountJwt = operator.issue(account, { type: "account", limits: { ...limits, leaf: -1 } });
+  const url = await hubUrl(t, {
+    operator: operator.issue(operator, { type: "operator" }),
+    resolver: "MEMORY",
+    resolverPreload: { [account.id]: accountJwt },
+  });
+  const credentials = () => credsText(account.issue(user, { type: "user", ...limits }), user.seed);
+  const leaf = await startLeaf({ remotes: [{ url, credentials }] });
+  t.after(() => leaf.stop());
+  await leaf.ready(LINKED);
+  equal(leaf.remotes.list()[0]?.state, "up");
 });

@@ -141,3 +141,24 @@ test("forgetting the last device of a login deletes its spool, also at the next 
   const { server: restarted } = await startHub(t, options);
   deepEqual([peers(restarted), await states(restarted)], [["user shared"], ["c offline"]]);
 });
+
+test("a refusal marks only the device with that login, survives a restart, and ends with a login", async (t) => {
+  const storeDir = directory();
+  const { server: first } = await startHub(t, { storeDir });
+  await visit(first, { name: "pump" });
+  const { roster } = first.inner.roster;
+  const identity = roster.get("$G", "pump")?.identity ?? "";
+  const lapsed = { cause: "expired", account: "$G", login: "pump", name: "pump" } as const;
+  const refusals = async (hub: Server) => (await hub.fleet.list()).map(({ refusal }) => refusal);
+  roster.refused({ ...lapsed, identity: "jwt:FORMER" });
+  roster.refused({ ...lapsed, identity, login: "other", name: "other" });
+  deepEqual(await refusals(first), [undefined]);
+  roster.refused({ ...lapsed, identity });
+  await first.stop();
+
+  const { server: second } = await startHub(t, { storeDir });
+  deepEqual(await refusals(second), ["expired"]);
+  deepEqual(second.inner.roster.refusedLogins("$G").length, 1);
+  await visit(second, { name: "pump" });
+  deepEqual([await refusals(second), second.inner.roster.refusedLogins("$G")], [[undefined], []]);
+});
