@@ -90,6 +90,8 @@ test("the answer to a trial overtakes a download, as the word does", async (t) =
   await limit(hub, 1);
   hub?.owner.publish("t.first", '{"n":0}');
   machine?.app.subscribe("download");
+  // The lookup that this starts would wait for the download too.
+  publish(machine, 0, 0, "u.a");
   await run(5 * SECOND);
   hopOf(tree, machine).line.down.rate = 8;
   for (let i = 0; i < 300; i++)
@@ -99,35 +101,62 @@ test("the answer to a trial overtakes a download, as the word does", async (t) =
   equal(waiting(machine), 5);
 });
 
-const FAULTS: Record<string, (tree: Tree, hub: Node) => void> = {
-  "a full disk": ({ disks }, { dir }) => void disks.full.add(dir),
-  "a disk that is full for a moment": ({ disks }, { dir }) => {
-    disks.full.add(dir);
-    clock.after(1500, () => disks.full.clear());
-  },
-  "an overload": ({ disks }, { dir }) => void disks.syncTimes.set(dir, 5 * SECOND),
-};
+test("a stream that cannot answer loses nothing to a full disk, which ends no link", async (t) => {
+  const [tree, machine, hub] = await start(
+    t,
+    { ...MACHINE, above: ["hub"] },
+    { name: "hub", stream: "stream" },
+  );
+  tree.disks.full.add(hub?.dir ?? "");
+  publish(machine, 1, 100);
+  await run(MINUTE);
+  deepEqual([waiting(machine), hopOf(tree, machine).line.dials.length], [100, 1]);
+  tree.disks.full.clear();
+  await expectStored(machine, hub, 100);
+});
 
-for (const [name, fault] of Object.entries(FAULTS))
-  test(`a stream that cannot answer loses nothing to ${name}`, async (t) => {
-    const [tree, machine, hub] = await start(
-      t,
-      { ...MACHINE, above: ["hub"] },
-      { name: "hub", stream: "stream", jetstream: "max_buffered_size: 20000" },
-    );
-    publish(machine, 1, 1);
-    await run(5 * SECOND);
-    fault(tree, hub as Node);
-    for (let round = 0; round < 20; round++) {
-      publish(machine, 2 + 50 * round, 51 + 50 * round);
-      await run(200);
-    }
-    await run(20 * SECOND);
-    if (name === "a full disk") equal(hopOf(tree, machine).line.dials.length, 1);
-    tree.disks.full.clear();
-    tree.disks.syncTimes.clear();
-    await expectStored(machine, hub, 1001);
-  });
+test("a stream that cannot answer loses nothing to a failure between two PINGs", async (t) => {
+  const [tree, machine, hub] = await start(
+    t,
+    { ...MACHINE, above: ["hub"] },
+    { name: "hub", stream: "stream" },
+  );
+  publish(machine, 1, 1);
+  await run(3 * SECOND);
+  // The spool sends no second PING within a round trip.
+  hopOf(tree, machine).line.roundTrip = 4 * SECOND;
+  publish(machine, 2, 2);
+  clock.after(2050, () => tree.disks.full.add(hub?.dir ?? ""));
+  clock.after(2450, () => tree.disks.full.clear());
+  for (let n = 3; n <= 6; n++) {
+    await run(100);
+    publish(machine, n, n);
+  }
+  await run(SECOND);
+  await expectStored(machine, hub, 6);
+});
+
+test("a stream that cannot answer loses nothing to an overload", async (t) => {
+  const [tree, machine, site] = await start(
+    t,
+    { ...MACHINE, above: ["site"] },
+    {
+      name: "site",
+      above: ["hub"],
+      stream: "service",
+      allowsInbox: false,
+      jetstream: "max_buffered_msgs: 100",
+    },
+    { name: "hub" },
+  );
+  tree.disks.syncTimes.set(site?.dir ?? "", 2 * SECOND);
+  for (let round = 0; round < 6; round++) {
+    publish(machine, 1 + 30 * round, 30 + 30 * round);
+    await run(100);
+  }
+  await expectStored(machine, site, 180);
+  ok(tree.log.some((line) => line.includes("excessive stream ingest rate")));
+});
 
 test("a full disk behind a service import holds up only the stream's subjects", async (t) => {
   const [tree, machine, hub] = await start(
