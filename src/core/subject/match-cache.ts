@@ -250,6 +250,8 @@ export class MatchCache<V extends Sized> implements EvictableCache {
       if (this.#version === MAX_VERSION) this.clear();
       this.#version++;
       this.#changes[this.#version % CHANGE_LOG] = latin1Bytes(shortened(pattern));
+      // The old generation is now older than the change log, so it only keeps stale values alive.
+      if (this.#version % (CHANGE_LOG + 1) === 0) this.#share.shrank(this, this.age());
       return;
     }
     const bytes = latin1Bytes(pattern);

@@ -29,8 +29,6 @@ const [DOLLAR, UNDERSCORE] = [36, 95];
  * link (see `release-memory.ts`).
  */
 const REMOVED_SUB_BYTES = 4096;
-/** The match cache is aged after this many removals, so that client churn alone never fills it. */
-const REMOVALS_PER_AGEING = 2048;
 
 export interface AccountLimits {
   /** -1 = unlimited. */
@@ -111,7 +109,6 @@ export class Account {
   readonly #acks = new AckCache<MatchResult>();
   readonly #inboxes = new InboxCache<Match>();
   readonly #results: SharedResults;
-  #removals = 0;
   #gatewaySubs = 0;
 
   constructor(
@@ -161,15 +158,11 @@ export class Account {
     if (!this.sublist.remove(sub.subject, sub)) return;
     if (sub.link.gateway !== null) this.#gatewaySubs--;
     this.onInterestChange?.(sub.subject);
-    this.#results.clear();
-    this.#clearPrefixCaches();
-    this.#cache.forget(sub.subject);
+    this.touch(sub);
     // Cached results that match a wildcard are only corrected at their next lookup. Until then they
     // keep the removed subscription alive, so charge the cache for it.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
     this.#cache.grow(keptBy(sub.receiver?.target ?? sub));
-    if (++this.#removals % REMOVALS_PER_AGEING === 0)
-      this.caches.shrank(this.#cache, this.#cache.age());
   }
 
   /** As in nats-server, the interest of other clusters does not count. */
@@ -193,7 +186,7 @@ export class Account {
 
   /** Call when something else that results are built from changed: `max`, a link's permissions. */
   touch(sub: Subscription): void {
-    this.#results.clear();
+    this.#results.forget(sub.subject);
     this.#clearPrefixCaches();
     this.#cache.forget(sub.subject);
   }
