@@ -68,6 +68,13 @@ export function* loadMessage(store: MessageStore, seq: number, into: MessageView
   return true;
 }
 
+const ignoreWake = (): void => {};
+
+/** Loads a message unless that would have to wait. After false, only `loadMessage` can tell why. */
+export function loadAtOnce(store: MessageStore, seq: number, into: MessageView): boolean {
+  return seq !== 0 && store.load(seq, into, ignoreWake);
+}
+
 /** Lets the next `firstTime` answer from memory. */
 export function* loadFirstTime(store: MessageStore): Work {
   if (store.knowsFirstTime) return;

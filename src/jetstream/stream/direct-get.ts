@@ -21,6 +21,7 @@ import type { Work } from "../base/worker.ts";
 import {
   findByTime,
   finishBlocking,
+  loadAtOnce,
   loadMessage,
   loadNearest,
   MessageView,
@@ -72,9 +73,6 @@ interface Selection {
   readonly total: number;
   readonly upTo: number;
 }
-
-/** A read that misses the cache is repeated as work, which does the waiting. */
-const ignoreWake = (): void => {};
 
 export class DirectGet {
   readonly #stream: StreamContext;
@@ -160,14 +158,7 @@ export class DirectGet {
     const start = message.subjectStart + prefixLength;
     const handle = store.findSubject(bytes, start, subjectEnd);
     const seq = store.subjectLastSeq(handle);
-    if (
-      seq !== 0 &&
-      !this.#gate.isFull &&
-      store.sizeAt(seq) < BYTES_PER_CHECK &&
-      store.load(seq, this.#view, ignoreWake)
-    ) {
-      return void this.#sendLoaded(isBare);
-    }
+    if (this.#sendAtOnce(seq, isBare)) return;
     const subject = latin1(bytes, start, subjectEnd);
     if (seq === 0 && !hasWildcard(subject)) return this.#sendStatus(NOT_FOUND);
     const load = loadNearest(store, store.filter([subject]), Infinity, -1, this.#view);
@@ -189,11 +180,22 @@ export class DirectGet {
     ) {
       return this.#sendStatus(BAD_REQUEST);
     }
+    const isBySeq = !isMulti && request.batch === 0 && request.next_by_subj === "";
+    if (isBySeq && this.#sendAtOnce(request.seq, request.no_hdr)) return;
     this.#start(message, (to) => {
       if (isMulti) return this.#sendMultiLast(to, request);
       if (request.batch !== 0) return this.#sendBatch(to, request);
       return this.#sendOne(to, loadRequested(this.#stream, request, this.#view), request.no_hdr);
     });
+  }
+
+  /** Sends a small message if nothing has to be waited for. After false, the request runs as work. */
+  #sendAtOnce(seq: number, isBare: boolean): boolean {
+    const { store } = this.#stream;
+    if (seq === 0 || this.#gate.isFull || store.sizeAt(seq) >= BYTES_PER_CHECK) return false;
+    if (!loadAtOnce(store, seq, this.#view)) return false;
+    this.#sendLoaded(isBare);
+    return true;
   }
 
   /** Null if the request has been refused. */

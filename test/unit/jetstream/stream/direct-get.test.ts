@@ -26,11 +26,23 @@ test("a direct get returns the message with its own headers first", () => {
   equal(h.request("$JS.API.DIRECT.GET.S.s.*", { no_hdr: true }).header, "");
 });
 
+test("a get by sequence answers like a get by subject, and follows a deletion", () => {
+  const h = filled();
+  for (const no_hdr of [false, true]) {
+    const { header, body } = h.request("$JS.API.DIRECT.GET.S.s.a", { no_hdr });
+    const bySeq = h.request("$JS.API.DIRECT.GET.S", { seq: 3, no_hdr });
+    deepEqual([bySeq.header, bySeq.body], [header, body]);
+  }
+  h.api("STREAM.MSG.DELETE.S", { seq: 3, no_erase: true });
+  equal(h.request("$JS.API.DIRECT.GET.S", { seq: 3 }).status, "404 Message Not Found");
+});
+
 test("each kind of request selects its messages or gets its status", () => {
   const h = filled();
   const cases = [
     [{ seq: 2 }, "m2"],
     [{ seq: 9 }, "404 Message Not Found"],
+    [{ seq: 2, multi_last: ["s.c"] }, "m4,204 EOB"],
     [{ last_by_subj: "s.*" }, "m5"],
     [{ seq: 2, next_by_subj: "s.a" }, "m3"],
     [{ start_time: timeOf(h, 4) }, "m4"],
