@@ -4,6 +4,7 @@ import type {
   Account,
   Engine,
   FeaturePort,
+  Latin1,
   Link,
   Millis,
   Task,
@@ -52,6 +53,13 @@ export interface ConsumerPosition {
   next(seq: number): Task<number>;
 }
 
+export interface StoredMessage {
+  readonly subject: Latin1;
+  readonly seq: number;
+  readonly header: string;
+  readonly payload: Uint8Array;
+}
+
 /** Direct access to this server's MQTT streams, for what the API cannot do. */
 export interface LocalMessages {
   readonly lastSeq: number;
@@ -89,6 +97,8 @@ export interface MqttHost {
   /** The error that keeps a stream of this server from writing, such as a full disk, or null. */
   writeFailure(account: string, stream: string): string | null;
   localMessages(account: string): LocalMessages | null;
+  /** A copy of a committed message of this server. Null if it is gone, or the read would have to wait. */
+  readAtOnce(account: string, stream: string, seq: number): StoredMessage | null;
   /** How far the clock has jumped since this server stored a message; 0 if another server did. */
   dateShift(account: string, stream: string, seq: number): number;
   /**

@@ -2,6 +2,13 @@
 export { Broker } from "./broker.ts";
 export { SpooledCopies } from "./linked-stores/spooled-copies.ts";
 export { StoreInterest } from "./linked-stores/store-interest.ts";
-export type { LocalMessages, LoginCheck, MqttHost, MqttSettings, StoreLocation } from "./host.ts";
+export type {
+  LocalMessages,
+  LoginCheck,
+  MqttHost,
+  MqttSettings,
+  StoredMessage,
+  StoreLocation,
+} from "./host.ts";
 export { mappedSubject } from "./messages/publisher.ts";
 export { subjectMeantBy } from "./messages/topic.ts";

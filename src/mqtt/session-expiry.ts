@@ -9,6 +9,7 @@
 import type { MemoryShare, Millis, Procedure, Timer } from "../core/index.ts";
 import type { AccountBroker } from "./account-broker.ts";
 import { StoreError } from "./errors.ts";
+import type { StoredMessage } from "./host.ts";
 import { headerBlock } from "./messages/headers.ts";
 import { NEVER } from "./packets/connect.ts";
 import {
@@ -18,7 +19,7 @@ import {
   writerLine,
   writerOf,
 } from "./store/session-record.ts";
-import { ITEM_BYTES, SESSIONS, type Store, type StoredMessage } from "./store/store.ts";
+import { ITEM_BYTES, SESSIONS, type Store } from "./store/store.ts";
 
 const RETRY_DELAY: Millis = 60_000;
 

@@ -1,11 +1,11 @@
 /** What the MQTT broker needs beyond the API, such as replacing the consumers of a nats-server session. */
-import type { Task } from "../../core/index.ts";
+import { copyOf, effort, latin1, type Latin1, type Task } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { decode } from "../base/codec.ts";
 import { ApiError } from "../base/errors.ts";
 import type { Work } from "../base/worker.ts";
 import { CONSUMER_CONFIG, createSuccessor, findConsumer } from "../consumer/index.ts";
-import { findMessage } from "../store/index.ts";
+import { findMessage, loadAtOnce, MessageView } from "../store/index.ts";
 import { afterSessionsAreSynced, openSessions } from "../stream/mqtt-sessions.ts";
 import type { Stream } from "../stream/stream.ts";
 
@@ -15,6 +15,26 @@ interface Position {
   readonly delivered: number;
   isPending(seq: number): boolean;
   next(seq: number): Task<number>;
+}
+
+export interface MessageCopy {
+  readonly subject: Latin1;
+  readonly seq: number;
+  readonly header: string;
+  readonly payload: Uint8Array;
+}
+
+/** The effort of a read from the page cache, besides its bytes. */
+const READ_EFFORT = 64;
+
+/** Null if the message is gone or not committed, or if the read would have to wait. */
+export function copyCommitted({ store }: Stream, seq: number): MessageCopy | null {
+  const view = new MessageView({ isTransient: true });
+  if (seq > store.committedSeq || !loadAtOnce(store, seq, view)) return null;
+  const header = latin1(view.headerBytes, view.headerStart, view.headerEnd);
+  const payload = copyOf(view.payloadBytes, view.payloadStart, view.payloadEnd);
+  effort.steps += READ_EFFORT + ((header.length + payload.length) >> 6);
+  return { subject: view.subject(), seq, header, payload };
 }
 
 /** It implements `LocalMessages` of the MQTT layer, which describes the members. */

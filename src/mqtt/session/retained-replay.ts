@@ -37,7 +37,7 @@ export class RetainedReplay {
   readonly #deliveries: Deliveries;
   readonly #filters = new Set<Filter>();
   readonly #search = this.#find();
-  /** A match whose message must be read from the store. */
+  /** A match whose message must be requested from the store. */
   #unread: Found | null = null;
   #isInBackground = false;
   isDone = false;
@@ -89,19 +89,20 @@ export class RetainedReplay {
     // Without a `return` method, the search survives the end of a loop over it.
     const rest = { [Symbol.iterator]: () => ({ next: () => this.#search.next() }) };
     while (!this.isDone && !this.#mustWait) {
-      const sendCached = some(rest, (found) => !this.#sendCached(found) || this.#mustWait);
-      yield* context.port.awaitJob(account, sendCached);
+      const send = some(rest, (found) => !this.#sendAtOnce(found) || this.#mustWait);
+      yield* context.port.awaitJob(account, send);
       if (this.#unread !== null) yield* this.#sendStored(this.#unread);
       this.#unread = null;
     }
   }
 
-  /** Returns false if the message is not in memory. */
-  #sendCached(found: Found | null): boolean {
+  /** Returns false if the message must be requested from the store. */
+  #sendAtOnce(found: Found | null): boolean {
     if (found === null || !isOpen(this.#client.link)) return true;
     const { filter, entry } = found;
-    if (entry.cached === null) this.#unread = found;
-    else this.#deliveries.sendRetained(filter, entry, entry.cached);
+    const message = this.#retained.readAtOnce(entry);
+    if (message === null) this.#unread = found;
+    else this.#deliveries.sendRetained(filter, entry, message);
     return this.#unread === null;
   }
 

@@ -23,6 +23,7 @@ import {
   utf8ToLatin1,
   waitFor,
 } from "../../core/index.ts";
+import type { StoredMessage } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { expiryIn, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
@@ -136,6 +137,11 @@ export class RetainedMessages implements FeedReader {
     return this.#entries.match(pattern);
   }
 
+  /** The entry's message from the cache or a local stream. After null, only `read` can tell. */
+  readAtOnce({ cached, subject, seq }: RetainedEntry): RetainedMessage | null {
+    return cached ?? this.#messageOf(subject, this.#store.loadAtOnce(RETAINED, seq));
+  }
+
   *read({ cached, subject, seq }: RetainedEntry): Procedure<RetainedMessage | null> {
     if (cached !== null) return cached;
     const store = this.#store;
@@ -143,11 +149,7 @@ export class RetainedMessages implements FeedReader {
       ? yield* store.load(RETAINED, RETAINED.prefix + subject)
       : null;
     if (seq > 0 && seq !== Infinity) stored ??= yield* store.load(RETAINED, seq);
-    if (stored === null) return null;
-    const own = stored.subject.slice(RETAINED.prefix.length) as Latin1;
-    const message = { ...stored, ...readRetained({ ...stored, subject: own }) };
-    if (message.subject !== subject) return null;
-    return store.rules.deniesImport("retained", subject, message) ? null : message;
+    return this.#messageOf(subject, stored);
   }
 
   /** Retains a message on the subject in `context.frames`. An empty payload clears the topic. */
@@ -197,6 +199,16 @@ export class RetainedMessages implements FeedReader {
       this.save(origin, { qos: 0, author: "", lines: "" }, new Range(), 0, waiter);
     });
     context.port.start(context.port.awaitJob(account, clear));
+  }
+
+  /** Null unless the stored message is on this subject, and may be delivered here. */
+  #messageOf(subject: Latin1, stored: StoredMessage | null): RetainedMessage | null {
+    if (stored === null) return null;
+    const own = stored.subject.slice(RETAINED.prefix.length) as Latin1;
+    const record = readRetained({ subject: own, header: stored.header, payload: stored.payload });
+    if (record.subject !== subject) return null;
+    const message = { seq: stored.seq, header: record.header, payload: record.payload };
+    return this.#store.rules.deniesImport("retained", subject, message) ? null : message;
   }
 
   #each(visit: (entry: RetainedEntry) => void): Task {

@@ -32,7 +32,7 @@ import {
   waitFor,
   relaySkips,
 } from "../../core/index.ts";
-import type { Context, StoreLocation } from "../host.ts";
+import type { Context, StoredMessage, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import type { Expiry } from "../messages/headers.ts";
 import { LinkRules } from "../linked-stores/link-rules.ts";
@@ -71,13 +71,6 @@ export const ITEM_BYTES = 512;
 /** Copying this many bytes counts as one step of `effort`. */
 export const BYTES_PER_STEP = 256;
 export const NANOS_PER_MILLI = 1e6;
-
-export interface StoredMessage {
-  readonly subject: Latin1;
-  readonly seq: number;
-  readonly header: string;
-  readonly payload: Uint8Array;
-}
 
 /** Waits for JetStream's answers. `answered` runs during routing, so it must not publish. */
 export interface Waiter {
@@ -275,6 +268,12 @@ export class Store {
     const request =
       typeof key === "number" ? { seq: key } : { last_by_subj: latin1ToUtf8(key as Latin1) };
     return this.#get(name, request, NO_MESSAGE);
+  }
+
+  /** A message of a local store, without the cost of a request. After null, only `load` can tell. */
+  loadAtOnce({ name }: StreamName, seq: number): StoredMessage | null {
+    const { host } = this.context;
+    return this.location.isLocal ? host.readAtOnce(this.account.name, name, seq) : null;
   }
 
   /** The first message after a sequence that a filter matches. The stream need not exist. */

@@ -4,11 +4,12 @@
  */
 import { isValidLiteral, type Latin1, type Procedure, waitFor } from "../../core/index.ts";
 import { StoreError, StoreFull } from "../errors.ts";
+import type { StoredMessage } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { type Answer, wholeConfigOf } from "../store/answers.ts";
 import { CONSUMER_NOT_FOUND } from "../store/feed.ts";
 import { readRetained, type RetainedRecord } from "../store/retained-record.ts";
-import { RETAINED, type Store, type StoredMessage } from "../store/store.ts";
+import { RETAINED, type Store } from "../store/store.ts";
 
 const SHARED_SUBJECT = "$MQTT.rmsgs";
 /** Concurrent writes share a commit. */

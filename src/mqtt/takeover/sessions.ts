@@ -16,7 +16,7 @@ import {
   waitFor,
 } from "../../core/index.ts";
 import { StoreError } from "../errors.ts";
-import type { ConsumerPosition, LocalMessages } from "../host.ts";
+import type { ConsumerPosition, LocalMessages, StoredMessage } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { headerValue } from "../messages/headers.ts";
 import { filterOfSubject, subjectsOf } from "../messages/topic.ts";
@@ -30,7 +30,6 @@ import {
   NANOS_PER_MILLI,
   SESSIONS,
   type Store,
-  type StoredMessage,
   STREAM_NOT_FOUND,
 } from "../store/store.ts";
 import { backlogOf } from "./backlog.ts";

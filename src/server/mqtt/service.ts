@@ -16,6 +16,7 @@ import {
   type MqttHost,
   type MqttSettings,
   SpooledCopies,
+  type StoredMessage,
   StoreInterest,
   type StoreLocation,
   subjectMeantBy,
@@ -114,6 +115,10 @@ export class MqttService implements MqttHost {
 
   localMessages(account: string): LocalMessages | null {
     return this.#server.jetstream.service?.mqttMessages(account) ?? null;
+  }
+
+  readAtOnce(account: string, stream: string, seq: number): StoredMessage | null {
+    return this.#server.jetstream.service?.readAtOnce(account, stream, seq) ?? null;
   }
 
   watchLogin(link: Link): LoginCheck {

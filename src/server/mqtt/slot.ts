@@ -3,7 +3,7 @@ import type { OperatorAccounts } from "../../auth/index.ts";
 import { FeatureSlot } from "../../runtime/feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine, Link } from "../../core/index.ts";
-import type { LocalMessages } from "../../mqtt/index.ts";
+import type { LocalMessages, StoredMessage } from "../../mqtt/index.ts";
 import type { MqttService } from "./service.ts";
 
 export interface MqttServer {
@@ -26,6 +26,7 @@ export interface MqttServer {
       isDisabledFor(account: string): boolean;
       writeFailure(account: string, stream: string): string | null;
       mqttMessages(account: string): LocalMessages | null;
+      readAtOnce(account: string, stream: string, seq: number): StoredMessage | null;
       dateShift(account: string, stream: string, seq: number): number;
     } | null;
   };

@@ -77,6 +77,26 @@ for (const qos of [0, 1]) {
   });
 }
 
+test("retained messages beyond the cache need no request each, and show the stream's state", async (t) => {
+  const { server } = await start(t, { ...MQTT, maxFeatureMemory: 500_000 });
+  const client = await Client.connect(server);
+  const payloadOf = (i: number): string => String(i).padEnd(5000, "x");
+  for (let i = 0; i < 200; i++) await client.publish(`t/${i}`, payloadOf(i), 1, true);
+  await client.publish("t/150", payloadOf(-150), 1, true);
+  const send = natsClient(t, server);
+  await send("SUB $JS.API.STREAM.MSG.GET.> 1\r\nSUB purged 2\r\n");
+  const purge = JSON.stringify({ filter: "$MQTT.rmsgs.t.180" });
+  let seen = await send(
+    `PUB $JS.API.STREAM.PURGE.$MQTT_rmsgs purged ${purge.length}\r\n${purge}\r\n`,
+  );
+  while (!seen.includes('"purged":1')) seen = await send("");
+  await client.subscribe("t/+");
+  for (let i = 0; i < 200; i++)
+    if (i !== 180) assert.ok((await client.message()).payload === payloadOf(i === 150 ? -i : i));
+  const requests = (await send("")).match(/"last_by_subj":"[^"]*"/g);
+  assert.deepEqual(requests, ['"last_by_subj":"$MQTT.rmsgs.t.180"']);
+});
+
 test("retained topics of 30,000 levels are served after a restart, also from the stream", async (t) => {
   const storeDir = mkdtempSync(join(tmpdir(), "frond-mqtt-"));
   const options = { ...MQTT, jetstream: { storeDir } };
