@@ -48,14 +48,17 @@ export function removeForeignReply(engine: LinksHost, link: Link, m: Message): (
  */
 function callsApi(engine: LinksHost, link: Link, m: Message): boolean {
   const filter = link.leaf?.receiveFilter ?? null;
-  if (filter === null) return false;
+  // Only a leaf node enforces the border between JetStream domains on what it receives.
+  const border = link.leaf?.isSpoke === true ? link.leaf.quietReceive : null;
+  if (filter === null && border === null) return false;
   const { bytes, replyStart, replyEnd } = m;
   const start =
     replyStart + (hasReplyPrefix(bytes, replyStart, replyEnd) ? GATEWAY_PREFIX_LENGTH : 0);
   if (bytes[start] !== DOLLAR || isAckSubject(bytes, start, replyEnd)) return false;
   const reply = replyOf(m);
   const call = API_CALL.exec(reply)?.[1] as Latin1 | undefined;
-  if (call === undefined || filter.allows(call)) return false;
+  if (call === undefined) return false;
+  if (filter?.allows(call) !== false && border?.allows(call) !== false) return false;
   engine.limits.report("api_reply", link.account.name);
   const text = `Removed the reply subject ${goQuote(reply)}, because the link may not publish to it`;
   logViolation(engine, link, text);

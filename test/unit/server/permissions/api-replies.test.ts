@@ -1,6 +1,7 @@
 /** Without any setting, a leaf link cannot make a service call an API by naming it as a reply subject. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { utf8ToLatin1 } from "../../../../src/core/index.ts";
 import type { Server } from "../../../../src/server/index.ts";
 import { dialPlain, logged, type Peer, start } from "../peers.ts";
 
@@ -76,17 +77,26 @@ test("a deny list counts too, and a login without permissions keeps every reply 
   deepEqual(await (await hub(t, "free")).delivered([PURGE]), [PURGE]);
 });
 
-test("a leaf node removes a call that its deny_imports keep from the hub", async (t) => {
-  const { server: centre } = await start(t, { leafnodes: { port: -1 } });
-  const remotes = [{ url: centre.leafUrl ?? "", denyImports: ["$SYS.REQ.>"] }];
-  const { server } = await start(t, { leafnodes: { remotes } });
-  const [service, asker] = [server, centre].map(({ inner }) => dialPlain(t, inner.clientPort)) as [
-    Peer,
-    Peer,
-  ];
-  await exchange(service, 'CONNECT {"verbose":false}\r\nSUB ask 1\r\n');
-  await centre.ready({ interest: "ask" });
-  asker.send("CONNECT {}\r\nPUB ask $SYS.REQ.SERVER.PING 0\r\n\r\n");
-  await service.until(/MSG ask 1 0\r\n/);
-  equal(removedAt(server), 1);
-});
+for (const [rule, call, denyImports] of [
+  ["its deny_imports keep", "$SYS.REQ.SERVER.PING", ["$SYS.REQ.>"]],
+  ["the border of its JetStream keeps", "$JS.API.STREAM.PURGE.T", []],
+] as const)
+  test(`a leaf node removes a call that ${rule} from the hub`, async (t) => {
+    const { server: centre } = await start(t, { leafnodes: { port: -1 } });
+    const remotes = [{ url: centre.leafUrl ?? "", denyImports }];
+    const { server } = await start(t, { leafnodes: { remotes } });
+    const service = dialPlain(t, server.inner.clientPort);
+    await exchange(service, 'CONNECT {"verbose":false}\r\nSUB ask 1\r\n');
+    await centre.ready({ interest: "ask" });
+    // A server refuses such a reply subject from its clients.
+    const { engine } = centre.inner;
+    const ask = {
+      subject: utf8ToLatin1("ask"),
+      reply: utf8ToLatin1(call),
+      payload: new Uint8Array(),
+    };
+    const rest = { account: engine.account("$G"), header: null, source: null, queues: null };
+    centre.inner.drive(() => engine.publish({ ...ask, ...rest }, engine.now));
+    match(await service.until(/MSG ask .*\r\n/), /MSG ask 1 0\r\n/);
+    equal(removedAt(server), 1);
+  });
