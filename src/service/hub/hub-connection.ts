@@ -1,6 +1,7 @@
 /** Connects the service to its hub, in process or over the network. */
 import { readFileSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { asksForTls } from "../../config/tables/server-url.ts";
 import { connectOverTcp } from "../../platform/clients/client-transport.ts";
 import { connectInProcess } from "../../platform/clients/connect.ts";
 import type { InProcessConnector } from "../../runtime/program/in-process.ts";
@@ -13,6 +14,10 @@ const TIMEOUT = 5000;
 const PINGS = { pingInterval: 4000, maxPingOut: 2 };
 /** How many announced addresses are remembered. */
 const MAX_MEMBERS = 32;
+
+/** As in the other commands, one URL whose scheme is not listed as clear text requires TLS for all. */
+const needsTls = (urls: string): boolean =>
+  urls.split(",").some((url) => asksForTls(/^\s*(.*?):\/\//.exec(url)?.[1]?.toLowerCase() ?? ""));
 
 /** Logs in with `sys.creds`; `hub` is a server of this process or URLs with commas. */
 export async function connectToHub(
@@ -31,7 +36,7 @@ export async function connectToHub(
     return connectInProcess(hub, options);
   }
   if (/^wss?:/i.test(hub)) throw new Error("the hub's URL must start with nats:// or tls://");
-  const tls = /(^|,) *tls:/i.test(hub) && { tls: {} };
+  const tls = needsTls(hub) && { tls: {} };
   const roots = (): string[] => trustedRoots(folder);
   const network = { servers: hub.split(","), timeout: TIMEOUT, ...PINGS, ...tls };
   return connectOverTcp({ ...options, ...network }, { roots, name: certificateName });
@@ -43,8 +48,8 @@ export function hubConnector(
   dial: (url: string, name?: string) => Promise<NatsConnection>,
 ): () => Promise<NatsConnection> {
   // The network can forge an announcement, so a member's certificate must name the configured host.
-  const [, scheme = "", ipv6, host] =
-    /^(\w+:\/\/)?(?:[^,]*@)?(?:\[(.*?)\]|([^:/,]*))/.exec(urls) ?? [];
+  const [, ipv6, host] = /^(?:[^,]*?:\/\/)?(?:[^,]*@)?(?:\[(.*?)\]|([^:/,]*))/.exec(urls) ?? [];
+  const scheme = needsTls(urls) ? "tls://" : "";
   let cluster: string | undefined;
   let known: readonly string[] = [];
   const followUpdates = async (hub: NatsConnection): Promise<void> => {

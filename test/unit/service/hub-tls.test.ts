@@ -30,5 +30,10 @@ slowTest("a hub that demands TLS needs a trusted certificate for its address", a
   const stranger = await hubWith("IP:127.0.0.1", issue({ subject: "/CN=other" }));
   await rejects(connect(`nats://${stranger}`), /unable to (verify|get)/);
   const plain = new URL((await start(t)).server.clientUrl).host;
-  await rejects(connect(`tls://${plain}`), /tls/);
+  for (const scheme of ["tls", "tsl", "nats+tls"]) {
+    await rejects(connect(`${scheme}://${plain}`), /tls/, scheme);
+    await connect(`${scheme}://${trusted}`);
+  }
+  await rejects(connect(`nats://${plain}, TSL://${plain}`), /tls/);
+  for (const url of [plain, `NATS://${plain}`, `tcp://${plain}`]) await connect(url);
 });

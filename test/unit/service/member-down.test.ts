@@ -98,6 +98,24 @@ test("an announced member must be of the same cluster, and TLS checks the config
   await rejects(dial(), /refused/i);
 });
 
+test("an announced member needs TLS if any configured URL asks for it", async (t) => {
+  const folder = readServiceFolder((await initService(join(directory(), "ngs"))).dir, crypto);
+  const one = await member(t, "n1", []);
+  await isMesh(one, await member(t, "n2", [one]));
+  for (const urls of ["nats+tls://hub:4222", "nats://hub:4222,tls://other:4222"]) {
+    const dials: string[] = [];
+    const dial = hubConnector(urls, (url, name) => {
+      const isFirst = dials.push(`${url.split(":")[0]} ${name}`) === 1;
+      return isFirst
+        ? connectToHub(folder, one.server.clientUrl)
+        : Promise.reject(new Error("down"));
+    });
+    await (await dial()).close();
+    await rejects(dial(), /down/);
+    deepEqual([...new Set(dials.slice(2))], ["tls hub"]);
+  }
+});
+
 test("`--hub` takes several URLs", async (t) => {
   const folder = readServiceFolder((await initService(join(directory(), "ngs"))).dir, crypto);
   const [[down], { server }] = [await reservePorts(1), await start(t, { serverName: "up" })];
