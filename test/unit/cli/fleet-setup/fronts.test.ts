@@ -70,6 +70,7 @@ test("members get the streams and no limit on consumers, and fronts get the devi
   const office = await Office.with("xy");
   equal(office.warnings, "");
   const [member, front] = [await office.options("a"), await office.options("y")];
+  ok((front.cluster?.connectRetries ?? 0) > 0, "a route to another front is dialled only once");
   const { defaultMaxConsumers, batch } = member.jetstream.limits;
   deepEqual(
     [member.leafnodes.port, defaultMaxConsumers, batch.maxInflightPerStream],
