@@ -162,7 +162,7 @@ const ROWS: Readonly<Record<string, [boolean, boolean, boolean, (hub: Hub) => Pr
     ],
     "make a backend purge a stream with its empty answer": [
       false,
-      true,
+      false,
       true,
       async ({ office, api, send, has }) => {
         await api.call("STREAM.CREATE.OTHER", { name: "OTHER" });
