@@ -15,7 +15,15 @@ import {
   readUser,
   VERIFIED_LATER,
 } from "../../auth/index.ts";
+import { isRevoked } from "../../auth/claims/activation.ts";
+import { timeIssues } from "../../auth/claims/validation-issues.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+
+interface Issuer {
+  readonly signers: readonly string[];
+  readonly keys: KeysById | undefined;
+  readonly revocations: ReadonlyMap<string, number>;
+}
 
 export class HookToken {
   readonly #crypto: Crypto;
@@ -43,11 +51,14 @@ export class HookToken {
 
   /** Throws if `account` is neither an account's JWT nor a public key. */
   isIssuedBy(account: string): boolean {
-    const { signers, keys } = this.#signersOf(account.trim());
+    const { signers, keys, revocations } = this.#issuerOf(account.trim());
     const decoded = decodeAs(this.#crypto, this.#jwt, readUser, keys);
-    const isIssued = decoded.ok && signers.includes(decoded.claims.issuer);
-    this.#isVerified ||= isIssued;
-    return isIssued;
+    if (!decoded.ok || !signers.includes(decoded.claims.issuer)) return false;
+    const { subject, issuedAt } = decoded.claims;
+    if (timeIssues(decoded.claims, this.#crypto.now()).length > 0) return false;
+    if (isRevoked(revocations, subject, issuedAt)) return false;
+    this.#isVerified = true;
+    return true;
   }
 
   /** Throws if the hook may have relied on claims whose signature nobody has checked. */
@@ -60,10 +71,10 @@ export class HookToken {
     );
   }
 
-  #signersOf(account: string): { signers: readonly string[]; keys: KeysById | undefined } {
+  #issuerOf(account: string): Issuer {
     if (isPublicKey(account, "account")) {
       const id = idOfKey(this.#crypto, account);
-      return { signers: [id], keys: new Map([[id, account]]) };
+      return { signers: [id], keys: new Map([[id, account]]), revocations: new Map() };
     }
     // The program vouches for this JWT, so its own issuer does not matter.
     const decoded = decodeAs(this.#crypto, decoratedJwt(account), readAccount, VERIFIED_LATER);
@@ -71,10 +82,11 @@ export class HookToken {
       throw new Error(
         `isIssuedBy needs an account's JWT or its whole public key: ${decoded.error}`,
       );
-    const { principal, strictSigningKeyUsage, signingKeys, keys } = decoded.claims;
+    const { principal, strictSigningKeyUsage, signingKeys, keys, revocations } = decoded.claims;
     return {
       signers: [...(strictSigningKeyUsage ? [] : [principal]), ...signingKeys.keys()],
       keys,
+      revocations,
     };
   }
 }

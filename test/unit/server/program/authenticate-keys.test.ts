@@ -68,6 +68,22 @@ for (const algorithm of ["ed25519", "ML-DSA-87"] as const) {
     await logIn(credsOf(user, account));
     await rejects(logIn(credsOf(user, signing)), /authorization violation/i);
   });
+
+  test(`isIssuedBy refuses a revoked, expired or future ${algorithm} user`, async (t) => {
+    const [account, revoked, user] = [key("account"), key("user"), key("user")];
+    const revocations = { [revoked.key]: 1 };
+    const trusted = jwtOf(account, key("operator"), { type: "account", revocations });
+    const { logIn } = await hooked(t, ({ isIssuedBy }) => isIssuedBy(trusted));
+    const dated = (dates: { exp?: number; nbf?: number }): Authenticator => {
+      const nats = { ...publicKeyClaim(user), version: 2, type: "user" };
+      const claims = { iat: 1, sub: user.key, nats, ...dates };
+      const jwt = encodeJwt(crypto, account.seed, account.key, claims);
+      return credsAuthenticator(credsText(jwt, user.seed));
+    };
+    await logIn(dated({ nbf: 2, exp: 2 ** 40 }));
+    for (const creds of [credsOf(revoked, account), dated({ exp: 2 }), dated({ nbf: 2 ** 40 })])
+      await rejects(logIn(creds), /authorization violation/i);
+  });
 }
 
 test("a hook that only compares an ML-DSA issuer's ID admits no forgery, and the log names the remedy", async (t) => {
