@@ -337,6 +337,9 @@ export class Device implements HubLinkOwner {
     const { queue, hub } = this;
     queue.state.unconfirmed_statuses++;
     queue.save();
+    // After a power cut, an audit would otherwise take this status for that of another disk.
+    if (queue.state.unconfirmed_statuses === 1 && this.host.readings() !== null)
+      queue.sync(() => {});
     // A stream that `frond fleet init` has made sends a receipt by itself, but no refusal.
     const wantsAck = isRetry || queue.state.max_age === 0 || this.host.isTimeWaitExtended();
     this.#deadlines.receipt = this.host.now() + (hub?.answerTime ?? 0);

@@ -366,8 +366,8 @@ export class HubLink implements Intake {
       owner.statusStored();
       owner.sizes.passed(this.#statusSize);
       this.#statusSize = 0;
-      const other = noteReceipt(owner.queue.state, header, stored);
       const measured = this.#receipts.received(stored, Number(getHeader(header, "Nats-Msg-Size")));
+      const other = noteReceipt(owner.queue.state, header, stored, this.#receipts.unanswered);
       if (measured !== null) owner.hubTimeMeasured(measured);
       if (other !== null) owner.otherStoreSeen(other);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.

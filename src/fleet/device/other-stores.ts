@@ -35,8 +35,9 @@ export function noteRewind(state: State, { consumerSeq, seq, time }: Delivery): 
 /**
  * A receipt names the sequence of the device's previous status, which another store may have sent.
  * If it has, the result is the date of this store's last receipt, or 0 if there was none. Otherwise it is null.
+ * `later` counts the statuses that are still on their way.
  */
-export function noteReceipt(state: State, header: string, time: number): number | null {
+export function noteReceipt(state: State, header: string, time: number, later = 0): number | null {
   const [seq = 0, previous = 0] = ["Nats-Sequence", "Nats-Last-Sequence"].map(
     (name) => Number(getHeader(header, name)) || 0,
   );
@@ -44,7 +45,7 @@ export function noteReceipt(state: State, header: string, time: number): number 
   const isOther = state.unconfirmed_statuses <= 1 && previous > state.status_seq;
   const before = state.receipt_at;
   if (isOther && state.status_seq > 0) state.other_store_at = time;
-  [state.status_seq, state.unconfirmed_statuses, state.receipt_at] = [seq, 0, time];
+  [state.status_seq, state.unconfirmed_statuses, state.receipt_at] = [seq, later, time];
   return isOther ? before : null;
 }
 

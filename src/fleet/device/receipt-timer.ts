@@ -20,6 +20,10 @@ export class ReceiptTimer {
     this.#clocks = clocks;
   }
 
+  get unanswered(): number {
+    return this.#unanswered.length;
+  }
+
   /** A receipt tells only the size of its status, so spaces give each unanswered status another size. */
   padded(text: string): string {
     const sizes = new Set(this.#unanswered.map(({ size }) => size));

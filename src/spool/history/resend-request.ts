@@ -50,7 +50,10 @@ export class ResendRequest {
       return this.#host.log("warn", `Ignoring ${disk.describe(path)}: unknown format`);
     resend(period, (error) => {
       if (error === null && read() === text)
-        disk.remove(path, () => disk.syncFolder(folder, () => {}));
+        disk.remove(path, (failure) => {
+          if (failure === null) this.#taken = "";
+          disk.syncFolder(folder, () => {});
+        });
     });
   }
 }

@@ -148,6 +148,9 @@ export class Seen {
       const [page, base] = [this.#pages.get(number) as Uint8Array, number * PAGE_BITS];
       const end = Math.min(last - base, PAGE_BITS - 1);
       for (let bit = Math.max(0, first - base); bit <= end; bit++) {
+        // An unbroken series passes in whole bytes.
+        while (start === base + bit && bit % 8 === 0 && bit + 8 <= end && page[bit >> 3] === 0xff)
+          start = base + (bit += 8);
         if (((page[bit >> 3] as number) & (1 << (bit & 7))) === 0) continue;
         if (base + bit > start) yield [start, base + bit - 1];
         start = base + bit + 1;

@@ -147,6 +147,17 @@ test("the time of a replaced or restored card is unknown, and later time is not"
   }
 });
 
+test("power cuts that lose no reading leave the record complete", async (t) => {
+  const a = await Audited.start(t);
+  for (let n = 0; n < 5; n++) {
+    await a.deliver(3);
+    equal(await a.summary(), "complete");
+    await a.site.cutPower();
+    await run(10 * SECOND);
+    await a.site.wake();
+  }
+});
+
 test("a card that has sent only a status leaves its time unknown too", async (t) => {
   const a = await Audited.start(t);
   await a.cut();
