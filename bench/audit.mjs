@@ -127,6 +127,6 @@ try {
   }
   await sensor.close();
 } finally {
-  await Promise.all(servers.map((child) => child.kill() && once(child, "exit")));
+  await Promise.all(servers.filter((child) => child.kill()).map((child) => once(child, "exit")));
   rmSync(dir, { recursive: true });
 }

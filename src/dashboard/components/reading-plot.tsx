@@ -8,7 +8,7 @@ import { AXIS, COLOURS, useWidth } from "./charts.tsx";
 
 const HEIGHT = 240;
 const [MINUTE, DAY] = [60_000, 86_400_000];
-/** The line breaks at a pause of this many median intervals. */
+/** The line breaks at a pause of this many median intervals, and at a gap. */
 const GAP_INTERVALS = 5;
 const FEW_POINTS = 60;
 const MIN_BAND_WIDTH = 3;
@@ -19,11 +19,12 @@ const NUMBER = new Intl.NumberFormat("en", { maximumSignificantDigits: 12 });
 export const numberText = (value: number): string =>
   value !== 0 && Math.abs(value) < 1e-6 ? value.toExponential(2) : NUMBER.format(value);
 
-function withGaps({ times, values }: ReadingChart): uPlot.AlignedData {
+function withGaps({ times, values }: ReadingChart, bands: Bands): uPlot.AlignedData {
   const pauses = times.map((time, i) => time - (times[i - 1] ?? time));
   const median = pauses.toSorted((a, b) => a - b)[pauses.length >> 1] ?? 0;
   const isAfterGap = (i: number): boolean =>
-    (pauses[i] ?? 0) > Math.max(MINUTE, GAP_INTERVALS * median);
+    (pauses[i] ?? 0) > Math.max(MINUTE, GAP_INTERVALS * median) ||
+    ((pauses[i] ?? 0) > 1 && bands.some(({ from, to }) => (times[i - 1] ?? 0) <= from && to <= (times[i] ?? 0) + 1));
   return [
     times.flatMap((time, i) => (isAfterGap(i) ? [time - 1, time] : time)),
     values.flatMap((value, i) => (isAfterGap(i) ? [null, value] : value)),
@@ -143,9 +144,9 @@ export function ReadingPlot({ chart, bands, label }: PlotProps): VNode {
       () => latest.current.bands,
       width,
     );
-    const made = (plot.current = new uPlot(options, withGaps(chart), box.current));
+    const made = (plot.current = new uPlot(options, withGaps(chart, bands), box.current));
     return () => made.destroy();
   }, [width]);
-  useEffect(() => plot.current?.setData(withGaps(chart)));
+  useEffect(() => plot.current?.setData(withGaps(chart, bands)));
   return <div ref={box} role="img" aria-label={label} />;
 }

@@ -80,7 +80,7 @@ export async function survey(
   let devices = Array.from(seenBy, ([name, seen]): Device => {
     return { name, bytes: utf8Bytes(`${name}.`), seen, bounds: new Bounds(api, seen) };
   });
-  let window = [scope.since - MAX_LEAD, Infinity] as const as readonly [number, number];
+  let window: [from: number, to: number] = [scope.since - MAX_LEAD, Infinity];
   while (devices.length > 0) {
     if (window[1] === Infinity && devices.length > 1 && (isAll || devices.length > MAX_FILTERS))
       await read(api, streams, devices, [ALL_READINGS], window);

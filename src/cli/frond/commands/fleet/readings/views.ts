@@ -3,7 +3,6 @@ import { counted } from "../../../../../core/index.ts";
 import { type AuditRow, GAP_TEXTS } from "../../../../../fleet/contract/audit.ts";
 import {
   type ChartGaps,
-  RANGES,
   type ReadingChart,
   type ReadingPageRow,
   readingsPrefix,
@@ -32,6 +31,7 @@ const [MAX_KEPT, MAX_RUNNING, MAX_FIELDS] = [32, 4, 64];
 const REUSE = { factor: 20, max: 60_000 };
 /** An audit reads all of a device's readings in the range. */
 const AUDIT_REUSE = { factor: 20, max: 900_000 };
+const DAY = 86_400_000;
 /** A sample has about this many points, and is read again when it would gain one. */
 const SAMPLES = 500;
 
@@ -142,7 +142,7 @@ function gapsView(api: JetStreamApi): View {
   const audits = new Cache<AuditRow[]>(AUDIT_REUSE);
   return async (hub, query): Promise<ChartGaps> => {
     const { name } = namedDevice(await valueOf(hub.fleet), query);
-    const since = rangeOf(query) ?? (RANGES.get("day") as number);
+    const since = rangeOf(query) ?? DAY;
     const rows = await audits.get(`${name} ${since}`, () =>
       audit(api, { since, devices: [name] }, false),
     );
