@@ -110,7 +110,6 @@ export class SimulatedHub {
   }
 
   subscribe(subject: string): void {
-    this.reachesJetStream ||= subject.startsWith("$JS.");
     this.subscribed.add(subject);
     this.announce();
   }
