@@ -1,6 +1,6 @@
 /** A leaf link on long, thin and broken lines, with default settings unless a case names others. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { snapshotLink } from "../../../src/monitoring/connection-snapshot.ts";
 import { shortCause } from "../../../src/monitoring/link-status.ts";
 import { slowTest } from "../../support/slow.ts";
@@ -136,6 +136,25 @@ test("the window opens within a few round trips", async (t) => {
   await site.connect();
   await site.drain(14 * 1500);
 });
+
+/** Replays readings after an outage of a fast line with a round trip of 600 ms. */
+async function replayWithin(t: TestContext, count: number, roundTrips: number): Promise<void> {
+  const site = await Site.start(t, { up: 1_000_000, roundTrip: 600, spool: "max_bytes: 100MB" });
+  await site.warmUp();
+  site.line.reset();
+  const last = site.publish(count);
+  await run(1);
+  await site.connect();
+  await site.timeUntil("the backlog", () => site.seen.count === last, roundTrips * 600);
+  await site.drain(MINUTE);
+  deepEqual([await site.stored(), site.seen.repeats], [last, 0]);
+}
+
+test("2,000 readings cross a long line in 4 round trips", (t) => replayWithin(t, 2000, 4));
+
+slowTest("100,000 readings cross a long line in 10 round trips", (t) =>
+  replayWithin(t, 100_000, 10),
+);
 
 slowTest("the window follows a round trip that grows during a replay", async (t) => {
   const site = await Site.start(t, { up: 1000, roundTrip: 50 });

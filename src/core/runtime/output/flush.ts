@@ -238,6 +238,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (link.queued === 0 && lingers(engine, link, output, room))
     return watchWrite(engine, link, false);
   const waiting = output.sendable(link);
+  const windowBefore = output.window.bytes;
   if (link.queued > 0) link.out.settle();
   else if (waiting > 0) {
     if (waiting <= room) handOverAll(engine, link, output, true);
@@ -250,6 +251,8 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   output.isHeld = left > 0;
   ping(engine, link, output, left > 0 && link.queued === 0);
   output.wrote(engine.now);
+  // Compression has made room that the relay could not foresee.
+  if (output.window.bytes > windowBefore) link.leaf?.relay?.wake?.();
   watchWrite(engine, link, output.isHeld);
 }
 

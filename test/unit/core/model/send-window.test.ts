@@ -77,6 +77,53 @@ test("one late PONG from a busy peer does not shrink the window", () => {
   assert.equal(window.bytes, bytes);
 });
 
+/** A link whose handshake has shown a round trip of 600 ms, and whose output shrinks to a quarter. */
+function longLine(isShort = false) {
+  const window = new SendWindow();
+  let [now, wire] = [600, 0];
+  window.handshakeStep(600, 900, now);
+  window.keepShort(isShort);
+  /** Fills the window, and answers its PINGs. Returns the bytes that it put on the wire. */
+  return (bytesPerMs = Infinity, stall = 0): number => {
+    const [sentAt, before] = [now, wire];
+    const pongs: number[] = [];
+    while (window.room(now, 0) > 0) {
+      window.sent(1000);
+      wire += 250;
+      if (window.wantsProbe(now, true) || window.room(now, 0) <= 0) {
+        window.pinged(now, 0, 0);
+        pongs.push(sentAt + 600 + stall + (wire - before) / bytesPerMs);
+      }
+      window.wrote(wire, now);
+    }
+    for (now of pongs) {
+      window.wantsProbe(now, true);
+      window.ponged(now, 0);
+    }
+    return wire - before;
+  };
+}
+
+test("the first windows count the bytes on the wire, and reach TCP's on a fast line only", () => {
+  const [fast, slow, short] = [longLine(), longLine(), longLine(true)];
+  assert.deepEqual([fast(), fast()], [4250, 16_500]);
+  assert.equal(slow(1.2), 4250);
+  assert.ok(slow(1.2) <= 4250);
+  assert.equal(short(), 1250);
+});
+
+test("the window doubles again after one late round trip, but not after two", () => {
+  const growthAfter = (lateRounds: number): number => {
+    const round = longLine();
+    for (let i = 0; i < 5; i++) round();
+    for (let i = 0; i < lateRounds; i++) round(Infinity, 200);
+    const before = round();
+    return round() / before;
+  };
+  assert.ok(growthAfter(1) > 1.9, `${growthAfter(1)}`);
+  assert.ok(growthAfter(2) < 1.6, `${growthAfter(2)}`);
+});
+
 test("a missing PONG stops output, unless incoming traffic explains the delay", () => {
   const window = new SendWindow();
   window.sent(1000);
