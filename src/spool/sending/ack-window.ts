@@ -62,9 +62,16 @@ export class AckWindow {
 
   measure(now: Millis, roundTrip: Millis): void {
     const time = now - this.#sampledAt;
-    if (time < Math.max(roundTrip, MIN_SAMPLE_TIME)) return;
-    this.#inTransit = ((this.acknowledged - this.#sampled) * roundTrip) / time;
-    this.#ceiling += (this.acknowledged - this.#sampled) / this.#ceiling;
+    const sampleTime = Math.max(roundTrip, MIN_SAMPLE_TIME);
+    const answered = this.acknowledged - this.#sampled;
+    const inTransit = (answered * roundTrip) / Math.max(time, sampleTime);
+    if (time < sampleTime) {
+      // A part of a sample is a lower bound. Waiting for the rest would delay growth by a round trip.
+      this.#inTransit = Math.max(this.#inTransit, inTransit);
+      return;
+    }
+    this.#inTransit = inTransit;
+    this.#ceiling += answered / this.#ceiling;
     this.#sampledAt = now;
     this.#sampled = this.acknowledged;
   }
