@@ -1,4 +1,5 @@
 /** Rows for JetStream: publish, consume, work queues, mirrors, key-value, recovery and memory. */
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -106,6 +107,37 @@ function durableRow(comparison, window, atLeast) {
   };
 }
 
+const SLOW_SYNCS = "JetStream publish, 48 streams, a sync takes 100 ms";
+/** With `-D`, the server remains the child process, so it gets the signal that stops it. */
+const DELAY_SYNCS = (
+  "-D -f -qq --seccomp-bpf -o /dev/null -e trace=fsync,fdatasync " +
+  "-e inject=fsync,fdatasync:delay_exit=100000"
+).split(" ");
+
+/** Both sides sync before they acknowledge, and `strace` delays each sync. @type {Row} */
+const slowSyncs = {
+  name: SLOW_SYNCS,
+  isUsual: true,
+  timeoutMs: 300_000,
+  metrics: { rate: { label: SLOW_SYNCS, unit: "msgs/s", better: "higher", atLeast: 1 } },
+  async run(context) {
+    if (spawnSync("strace", [...DELAY_SYNCS, "true"]).status !== 0)
+      return context.skip("strace is missing or may not trace");
+    const { side, quick } = context;
+    const args = [...DELAY_SYNCS, side.command, ...side.args];
+    const job = { streams: quick ? 4 : 48, messagesEach: quick ? 2 : 40 };
+    return withStore(
+      {
+        ...context,
+        start: (config) => context.start(config, { ...side, command: "strace", args }),
+      },
+      async (start) =>
+        context.load("jetstream/many-streams", { port: (await start()).port, ...job }),
+      side.name === "nats-server" ? "sync_interval: always" : "",
+    );
+  },
+};
+
 const RECOVERY = "JetStream recovery of a million messages";
 
 /** @type {Row} */
@@ -172,6 +204,7 @@ export const jetStreamRows = [
   durableRow("equal safety", 500, 100),
   durableRow("each server's default", 1, 0.2),
   durableRow("each server's default", 500, 1),
+  slowSyncs,
   recovery,
   residentMemory,
 ];

@@ -1,6 +1,6 @@
 /**
  * Rows that compare a spool with its alternative: a nats-server leaf with a local stream, which a
- * stream at the hub sources. Both devices are below a nats-server hub.
+ * stream at the hub sources. Both devices are below a nats-server hub, unless a row says otherwise.
  */
 import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -21,6 +21,8 @@ import { cpuTime, tlsBlocks } from "./row.mjs";
  */
 
 const ROUND_TRIP_MS = 80;
+const USUAL_LINE = { roundTripMs: ROUND_TRIP_MS, hasOwnHub: false };
+const LONG_LINE = { roundTripMs: 600, hasOwnHub: true };
 const PATIENCE_MS = 120_000;
 /** A nats-server drops plain messages that overflow its stream's queue. */
 const BURST = 5000;
@@ -101,7 +103,13 @@ class Device {
  * @param {Context} context
  * @param {(device: Device) => Promise<Record<string, number>>} use
  */
-async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions = "") {
+async function withDevice(
+  { start, side },
+  use,
+  spoolOptions = "",
+  remoteOptions = "",
+  line = USUAL_LINE,
+) {
   const dir = mkdtempSync(join(tmpdir(), "frond-bench-sourcing-"));
   /** @type {(() => unknown)[]} */
   const cleanUps = [() => rmSync(dir, { recursive: true, force: true })];
@@ -112,8 +120,8 @@ async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions
     const port = await freePort();
     const listener = `listen: "127.0.0.1:${port}", no_advertise: true, compression: s2_fast, ${hubTls}`;
     const hubConfig = `jetstream { domain: hub, ${store("hub")} }\nleafnodes { ${listener} }`;
-    const hub = await start(`server_name: hub\n${hubConfig}`, natsSide());
-    const proxy = await FaultProxy.start({ port, delay: ROUND_TRIP_MS / 2, passGossip: true });
+    const hub = await start(`server_name: hub\n${hubConfig}`, line.hasOwnHub ? side : natsSide());
+    const proxy = await FaultProxy.start({ port, delay: line.roundTripMs / 2, passGossip: true });
     cleanUps.push(hub.stop, () => proxy.close());
     const leaf = await start(`server_name: edge
       ${isSourced ? `jetstream { domain: edge, ${store("edge")} }` : store("edge")}
@@ -150,8 +158,8 @@ async function backlog({ quick, side }, device, readings = 200_000, outageMs = 0
     proxy.refuse(true);
     proxy.cut();
     const outage = sleep(quick ? 0 : outageMs);
-    for (let left = quick ? BURST : readings; left > 0; left -= BURST) {
-      for (let i = 0; i < BURST; i++) device.publish();
+    for (let left = quick ? Math.min(readings, BURST) : readings; left > 0; left -= BURST) {
+      for (let i = 0; i < Math.min(left, BURST); i++) device.publish();
       await (side.name === "nats-server" ? device.stored(near) : near.flush());
     }
     await outage;
@@ -284,6 +292,18 @@ function limitedBacklogRow(name, outageMs) {
   };
 }
 
+/** A backlog that waits for round trips, below a hub of the same side. @param {number} readings @returns {Row} */
+function longLineRow(readings) {
+  const name = `${NAME}, ${readings.toLocaleString("en")} at a round trip of 600 ms`;
+  return {
+    name,
+    isUsual: true,
+    metrics: { sendMs: sendTime(name) },
+    run: (context) =>
+      withDevice(context, (device) => backlog(context, device, readings), "", "", LONG_LINE),
+  };
+}
+
 /** @type {Row[]} */
 export const sourcingRows = [
   timestampRow("numbers"),
@@ -342,6 +362,8 @@ export const sourcingRows = [
   lingeringBacklogRow("confirm: hub"),
   limitedBacklogRow(`${NAME}, 50,000 at 2 Mbit/s`, 0),
   limitedBacklogRow(`${NAME}, 50,000 at 2 Mbit/s after 20 s`, 20_000),
+  longLineRow(2000),
+  longLineRow(100_000),
   {
     name: LINGERING,
     metrics: { cpuMicros: cpuTime(LINGERING), bytes: bytesOf(LINGERING, { atLeast: 2 }) },
