@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { HOUR, MINUTE, RECIPE, SECOND, Site, type SiteOptions } from "./site.ts";
-import { run } from "./virtual-time.ts";
+import { clock, run, runUntil } from "./virtual-time.ts";
 
 const FAST = { allow_batched: true };
 
@@ -50,23 +50,25 @@ test("urgent messages, latest values and messages without a stream stay out of b
 });
 
 test("contacts of 20 s on a slow line empty a backlog about as fast as without batches", async () => {
-  const contacts = [];
+  const times = [];
   for (const spool of ["batch: false", "batch: true"]) {
     const site = await Site.start(null, { up: 9.6, roundTrip: 600, spool, stream: FAST });
     site.publish(2000);
-    let count = 0;
+    let time = 0;
     do {
       await site.connect(HOUR);
-      await run(20 * SECOND);
+      const start = clock.now;
+      await runUntil(() => site.spool.msgs === 0, 20 * SECOND);
+      time += clock.now - start;
       site.line.reset();
       await run(SECOND);
-    } while (site.spool.msgs > 0 && ++count < 100);
+    } while (site.spool.msgs > 0 && time < HOUR);
     equal(await site.stored(), 2000);
     await site.stop();
-    contacts.push(count);
+    times.push(time);
   }
-  const [single = 0, inBatches = 0] = contacts;
-  ok(inBatches <= 1.25 * single, contacts.join());
+  const [single = 0, inBatches = 0] = times;
+  ok(inBatches <= 1.25 * single, times.join());
 });
 
 test("a stream that fills up during a batch gets the rest once it has room", async (t) => {
