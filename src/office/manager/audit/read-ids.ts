@@ -1,14 +1,16 @@
 /**
  * HOT PATH. Reads the headers of the readings that a stream has stored in a period. It keeps the hub
- * busy with overlapping pulls, and takes the client's bytes as they are, which `scan` does not.
+ * busy with overlapping pulls, and creates no string for a reading, both of which `scan` does not.
  */
 import { randomUUID } from "node:crypto";
-import { createInbox, type Msg } from "@nats-io/transport-node";
+import { createInbox } from "@nats-io/transport-node";
 import { utf8Bytes } from "../../../core/index.ts";
 import { NANOS } from "../../../fleet/contract/settings.ts";
 import { ApiError, CODES, type JetStreamApi, READER_PREFIX, type StreamInfo } from "../api.ts";
 import { firstSeqSince } from "../readings/range.ts";
 import { scan } from "../scan.ts";
+import { headerBlockOf } from "../stored.ts";
+import { type Take, tap } from "./tap.ts";
 
 /** A period that ends early wastes the rest of its pulls, so the first are small. */
 const [FIRST_BATCH, MAX_BATCH] = [256, 8192];
@@ -99,12 +101,6 @@ async function consume(reading: Reading): Promise<void> {
   }
 }
 
-/** The client's message, with the bytes from which it decodes its members on demand. */
-interface RawMsg extends Msg {
-  readonly _msg: { readonly subject: Uint8Array; readonly reply?: Uint8Array };
-  readonly _rdata: Uint8Array;
-}
-
 /** An acknowledgement subject has the delivery count, both sequences, the time in nanoseconds and the pending count. */
 const place = { seq: 0, delivery: 0, time: 0, pending: 0 };
 const numbers = new Float64Array(4);
@@ -142,18 +138,16 @@ function pull(reading: Reading, path: string, maxBatch: number): Promise<void> {
   const end = (isDone: boolean): void => {
     reading.isDone = isDone;
     clearInterval(silence);
+    endTap();
     subscription.unsubscribe();
     resolve();
   };
-  const take = (msg: RawMsg): void => {
-    const { subject, reply } = msg._msg;
-    // Only the hub's own status messages have no reply subject. 404 says that nothing is left.
-    if (reply === undefined || reply.length === 0) return end(msg.headers?.code === 404);
+  const take: Take = (subject, reply, header) => {
     // With one delivery each, the sequences start at the same position in all subjects.
-    start ||= utf8Bytes((msg.reply ?? "").split(`${path}.1.`)[0] + `${path}.1.`).length;
+    start ||= Buffer.from(reply).indexOf(`${path}.1.`) + Buffer.byteLength(`${path}.1.`);
     readPlace(reply, start);
     if (place.delivery !== ++count) return end(false);
-    visit(subject, msg._rdata, place.seq, place.time);
+    visit(subject, header, place.seq, place.time);
     reading.first ||= place.seq;
     reading.next = place.seq + 1;
     if (place.pending === 0 || place.seq >= last || place.time >= to) return end(true);
@@ -165,8 +159,13 @@ function pull(reading: Reading, path: string, maxBatch: number): Promise<void> {
       );
   };
   const subscription = api.nc.subscribe(inbox, {
-    callback: (error, msg) => (error === null ? take(msg as RawMsg) : end(false)),
+    callback(error, msg) {
+      // Only the hub's own status messages have no reply subject. 404 says that nothing is left.
+      if (error !== null || !msg.reply) return end(error === null && msg.headers?.code === 404);
+      take(utf8Bytes(msg.subject), utf8Bytes(msg.reply), utf8Bytes(headerBlockOf(msg).text));
+    },
   });
+  const endTap = tap(api.nc, subscription.getID(), take);
   const silence = setInterval(
     () => {
       if (count === checked) end(false);
