@@ -13,6 +13,8 @@ export class ExpiryDelay {
   readonly #clock: LogClock;
   readonly #endsAt: Millis;
   #isCorrected = false;
+  /** A full disk has needed the space of the messages up to this sequence. */
+  #givenUpTo = 0;
 
   /** Null after an ordinary start. `ageUpTo` gives the age of the newest message up to a sequence. */
   static detect(
@@ -34,7 +36,15 @@ export class ExpiryDelay {
 
   /** Whether a message that has been expired for this long must be hidden instead of discarded. */
   holds(seq: number, overdue: Millis): boolean {
-    return this.#start.holds(seq, this.#clock.date() - overdue);
+    return seq > this.#givenUpTo && this.#start.holds(seq, this.#clock.date() - overdue);
+  }
+
+  /** Gives up the oldest hidden messages if new ones find the disk full. If so, all must be judged again. */
+  makesRoom(log: Log, now: Millis): boolean {
+    const isNeeded = log.failure?.code === "full" && log.committedSeq < log.lastSeq;
+    if (!isNeeded || log.hiddenCount === 0 || !this.#start.makesRoom(now)) return false;
+    this.#givenUpTo = log.firstHiddenFileEnd;
+    return true;
   }
 
   dateJumped(jump: Millis): void {

@@ -13,6 +13,8 @@ const VERSION = 1;
 /** A smaller error of the date is ordinary drift, and shortens a record's life only by as much. */
 const MIN_ERROR: Millis = 60_000;
 export const DEFAULT_EXPIRY_DELAY: Millis = 600_000;
+/** The time that a full disk gets to free one file before the next one is given up. */
+const ROOM_INTERVAL: Millis = 3000;
 
 export interface ExpiringRecords {
   readonly lastSeq: number;
@@ -42,6 +44,7 @@ export class LateStart {
   #certain = 0;
   /** The corrections that `dateJumped` has not reported yet. */
   #correction: Millis = 0;
+  #nextRoomAt: Millis = -Infinity;
 
   /** Null after an ordinary start. */
   static detect(records: ExpiringRecords, clock: LogClock, facts: StartFacts): LateStart | null {
@@ -91,6 +94,13 @@ export class LateStart {
     this.#save();
     if (this.#correction < MIN_ERROR) return false;
     this.#correction = 0;
+    return true;
+  }
+
+  /** A new record finds the disk full. Returns whether to remove the hidden records of the oldest file for it. */
+  makesRoom(now: Millis): boolean {
+    if (now < this.#nextRoomAt) return false;
+    this.#nextRoomAt = now + ROOM_INTERVAL;
     return true;
   }
 

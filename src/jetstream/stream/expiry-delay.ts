@@ -105,6 +105,16 @@ export class ExpiryDelay {
     store.setNote(PURGES_NOTE, [VERSION, ...lines].join("\n"));
   }
 
+  /** A full disk has refused a message, which matters more than the oldest expired ones. */
+  makeRoom(): void {
+    const { store, host } = this.#stream;
+    const before = store.hiddenCount;
+    if (before === 0 || this.#mustReopen || !this.#start.makesRoom(host.now())) return;
+    store.removeOldestHidden();
+    this.#warn("has deleted", before - store.hiddenCount, " to make room on the full disk");
+    if (store.hiddenCount === 0) this.#deleteHidden();
+  }
+
   dateJumped(jump: Millis): void {
     if (!this.#start.dateJumped(jump) || this.#stream.store.hiddenCount === 0) return;
     this.#mustReopen = true;

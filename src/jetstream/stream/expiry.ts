@@ -75,6 +75,11 @@ export class Expiry {
     this.#delay?.purged(filter, below);
   }
 
+  /** A full disk has refused a message. */
+  makeRoom(): void {
+    this.#delay?.makeRoom();
+  }
+
   /** Reads the TTLs of stored messages, and removes or hides what expired while the server was down. */
   *start(): Task {
     this.#delay?.repeatPurges();

@@ -1,5 +1,5 @@
 /** A spool with `max_age` whose start finds a much later date. */
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Harness, numbers } from "./harness.ts";
 
@@ -57,4 +57,21 @@ test("a purge also removes hidden messages", () => {
   h.epoch -= 365 * DAY;
   h.connect("t");
   deepEqual(drain(h), []);
+});
+
+test("on a full disk, only the oldest hidden messages make room for new ones", () => {
+  const h = new Harness({ maxAge: 7 * DAY });
+  const padded = (body: string): string => body.padEnd(20_000);
+  for (const body of numbers(1, 500)) h.publish("t", padded(body));
+  h.restart("stop", 365 * DAY);
+  h.disk.capacity = h.disk.usedBytes;
+  h.advance(MINUTE);
+  h.publish("t", padded("new"));
+  h.advance(10_000);
+  h.restart("powerOff", -365 * DAY);
+  h.connect("t");
+  while (h.spool.state.msgs > 0) drain(h);
+  const got = h.peer.bodies.map((body) => body.trim());
+  ok(got.length > 250, `${got.length} messages`);
+  deepEqual(got, [...numbers(1, 500).slice(1 - got.length), "new"]);
 });

@@ -20,6 +20,7 @@ export interface CheckedStream extends StreamContext {
   readonly shares: Shares | null;
   readonly isLowOnSubjectMemory: boolean;
   readonly writer: { readonly dedupe: Dedupe };
+  readonly expiry: { makeRoom(): void };
 }
 
 /** What a staged message may take on the disk beyond its counted size. */
@@ -115,13 +116,15 @@ export function checkBatchMember(
 
 /** HOT PATH. While the store cannot write, other checks could compare a message with unwritten ones. */
 export function checkWritable(
-  { store }: StreamContext,
+  stream: CheckedStream,
   pub: Publication,
   staged = NOTHING_STAGED,
 ): ApiError | null {
+  const { store } = stream;
   const failure = store.checkRoom(
     staged.bytes + staged.count * MEMBER_OVERHEAD + pub.sizeIn(store),
   );
+  if (failure?.code === "full") stream.expiry.makeRoom();
   return failure === null ? null : apiError("streamStoreFailed", failure.message);
 }
 

@@ -255,6 +255,26 @@ test("a machine that never runs as long as the delay still deletes what has expi
   equal(bodies(h), "");
 });
 
+test("on a full disk, only the oldest hidden messages make room, and only for a new one", () => {
+  const body = "x".repeat(4000);
+  const fill = (early: Harness): void => {
+    early.disk.capacity = 1_000_000;
+    while (early.publish("s.a", body).error === undefined);
+  };
+  const h = hidden({}, "", fill, { segmentBytes: 65_536 });
+  const { last_seq: last } = h.state();
+  h.advance(MINUTE);
+  ok(h.disk.usedBytes > 990_000);
+  for (let i = 0; i < 20; i++) h.publish("s.a", body);
+  h.advance(2000);
+  equal(h.publish("s.a", body).error, undefined);
+  h.advance(MINUTE);
+  correct(h);
+  const { first_seq: first, last_seq: newest, messages, lost } = h.state();
+  ok(first > 1 && first <= 20 && newest > last, `${first} to ${newest}`);
+  deepEqual([messages, lost], [newest - first + 1, undefined]);
+});
+
 for (const withTtls of [false, true])
   for (const end of ["a correction", "a kill", "a stop", "the delay"])
     test(`a large stream ${withTtls ? "with TTLs " : ""}keeps its hidden messages until ${end}`, () => {
