@@ -17,7 +17,7 @@ import { readTimes } from "../time/note.ts";
 import type { Spans } from "../time/spans.ts";
 import { DATE_STEP, DELIVERY_NOTE, DROPPED_NOTE } from "./kept.ts";
 
-export type SeqRange = readonly [first: number, last: number];
+type SeqRange = readonly [first: number, last: number];
 
 /** The messages that were published in a period, in milliseconds since 1970. `until` is exclusive. */
 export interface Period {

@@ -1,5 +1,5 @@
 /** The file through which `frond spool resend` asks a server to send a period again. It may wait for the next start. */
-import { parseJson } from "../../core/index.ts";
+import { json } from "../../core/index.ts";
 import { readFile, StorageError, textOf } from "../../storage/index.ts";
 import type { QueuePlace, SpoolHost } from "../queue.ts";
 import type { Period } from "./kept-reader.ts";
@@ -9,13 +9,13 @@ export const RESEND_FILE = "resend";
 const VERSION = 1;
 
 export const resendRequestText = ({ since, until }: Period): string =>
-  `${JSON.stringify({ version: VERSION, since, until })}\n`;
+  `${JSON.stringify({ version: VERSION, since: Math.floor(since), until: Math.ceil(until) })}\n`;
+
+const REQUEST = json.record("resend", { version: json.int, since: json.int, until: json.int });
 
 function periodOf(text: string): Period | null {
-  const parsed = parseJson(text);
-  const { version, since, until } = ((parsed.ok && parsed.value) || {}) as Record<string, unknown>;
-  const isValid = version === VERSION && typeof since === "number" && typeof until === "number";
-  return isValid ? { since, until } : null;
+  const read = json.readStruct(text, REQUEST);
+  return read.ok && read.value.version === VERSION ? read.value : null;
 }
 
 export class ResendRequest {

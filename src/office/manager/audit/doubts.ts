@@ -36,8 +36,13 @@ export async function doubtsOf(seen: Seen, bounds: Bounds, isFresh: boolean): Pr
     const to = Math.max(group.lastTime, rival.lastTime);
     doubts.push({ cause: "other_disk", from: await bounds.earliest(group.lowest), to });
   }
-  // The messages of another spool that pass through the device have such IDs too.
-  if (seen.foreign.highest > 0 && !entries.some(({ kind }) => kind === "unchecked")) {
+  // The messages that pass through the device have such IDs too, and so have those from a time without a history.
+  const isExplained = entries.some(
+    ({ kind, first, last }) =>
+      kind === "unchecked" ||
+      (kind === "unknown" && first <= seen.foreign.lowest && last >= seen.foreign.highest),
+  );
+  if (seen.foreign.highest > 0 && !isExplained) {
     const from = runs.findLast(({ date }) => date <= seen.foreign.firstTime)?.date ?? 0;
     doubts.push({ cause: "other_disk", from: Math.max(0, from), to: nextRun(seen.foreign) });
   }

@@ -47,7 +47,7 @@ export const filesOf = (disk: SimulatedDisk): Files =>
   );
 
 /** The counts and causes of the gaps, and the causes of what is unknown. */
-export const summaryOf = ({ state, gaps, unknown }: AuditRow): string =>
+const summaryOf = ({ state, gaps, unknown }: AuditRow): string =>
   [
     state,
     ...gaps.map(({ count, cause }) => `${count} ${cause}`),
