@@ -6,6 +6,10 @@ const CHUNK_BYTES = 1024 * 1024;
 /** A direct read takes whole blocks. */
 const BLOCK_BYTES = 64 * 1024;
 
+/** The file system has no direct reads. One in user space or on a network may say so in any of these ways. */
+const isUnsupported = (error: unknown): boolean =>
+  ["EINVAL", "ENOTSUP", "ENOSYS"].some((code) => code === codeOf(error));
+
 /**
  * Whether the two differ. A direct read first writes the file's dirty pages, so only pages that a
  * failed sync has marked as clean can differ. Linux alone has such reads, and alone keeps such pages.
@@ -28,8 +32,7 @@ export function differsFromDevice(path: string, size: number, read: CachedRead):
     }
     return false;
   } catch (error) {
-    // The file system has no direct reads.
-    if (codeOf(error) === "EINVAL") return false;
+    if (isUnsupported(error)) return false;
     throw error;
   } finally {
     if (fd >= 0) fs.closeSync(fd);
@@ -45,7 +48,7 @@ function hasSame(fd: number, position: number, into: Uint8Array, cached: Uint8Ar
     const count = fs.readSync(fd, into, 0, into.length, position);
     return Buffer.compare(into.subarray(0, count), cached) === 0;
   } catch (error) {
-    if (codeOf(error) === "EINVAL") throw error;
+    if (isUnsupported(error)) throw error;
     // The device has failed to write or to read what the cache has.
     return false;
   }

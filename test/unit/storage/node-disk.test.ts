@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { Log, RecordView, type Disk } from "../../../src/storage/index.ts";
+import { differsFromDevice } from "../../../src/storage/node/direct-read.ts";
 import { NodeDisk, nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
 import { ReadLatency } from "../../../src/storage/node/read-latency.ts";
 import { slowTest } from "../../support/slow.ts";
@@ -176,6 +177,18 @@ function failing(
     syncBuiltinESMExports();
   });
 }
+
+for (const call of ["openSync", "readSync"] as const)
+  for (const code of ["EINVAL", "ENOTSUP", "ENOSYS"])
+    test(`a direct ${call} that fails with ${code} reports no dropped writes`, (t) => {
+      const path = join(folder(t), "file");
+      fs.writeFileSync(path, "a");
+      failing(t, call, code);
+      equal(
+        differsFromDevice(path, 1, () => 1),
+        false,
+      );
+    });
 
 const onUnix = { skip: process.platform === "win32" };
 
