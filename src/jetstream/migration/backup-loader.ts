@@ -130,7 +130,7 @@ export class BackupLoader implements ArchiveSink {
     const lastTime = state.last_ts === ZERO_TIME ? null : parseTime(state.last_ts ?? "");
     if (lastTime !== null && !this.#store.has(state.last_seq)) this.#store.setLastTime(lastTime);
     this.#store.skipTo(state.last_seq);
-    restoreExtras(this.#store, this.#config, state.frond);
+    restoreExtras(this.#account, this.#store, this.#config, state.frond);
   }
 
   /** Charges memory to the restore, or returns it if `bytes` is negative. Throws if it does not fit. */

@@ -5,6 +5,7 @@
  */
 import { json, messageOf } from "../../core/index.ts";
 import { DATES_NOTE, MalformedError } from "../../storage/index.ts";
+import type { AccountContext } from "../base/context.ts";
 import { apiError } from "../base/errors.ts";
 import { restorePositions } from "../sourcing/index.ts";
 import type { MessageStore } from "../store/index.ts";
@@ -41,14 +42,20 @@ export function exportExtras({ store, sourcing, writer, options }: Stream): stri
 }
 
 /** Call it when the draft has all its messages. A newer version is ignored, as by nats-server. */
-export function restoreExtras(store: MessageStore, config: StreamConfig, text: string): void {
+export function restoreExtras(
+  { bus, options }: AccountContext,
+  store: MessageStore,
+  config: StreamConfig,
+  text: string,
+): void {
   if (text === "") return;
   const read = json.readStruct(text, EXTRAS);
   if (!read.ok || read.value.version !== VERSION) return;
   const { dates, sources, spool_ids } = read.value;
   try {
     if (DATES.test(dates)) store.setNote(DATES_NOTE, dates);
-    restorePositions(store, config.sources ?? [], sources);
+    const target = { name: config.name, bus, domain: options.domain };
+    restorePositions(store, target, config.sources ?? [], sources);
     if (store.kind === "file") restoreJournal(store, spool_ids);
   } catch (cause) {
     if (!(cause instanceof SyntaxError)) throw cause;

@@ -23,7 +23,8 @@ import type { StreamSource } from "../stream/config.ts";
 import { CopyTimes } from "./copy-times.ts";
 import { History, type Stamp, type Verdict } from "./history.ts";
 import { Origin } from "./origin.ts";
-import type { SourcingTarget } from "./target.ts";
+import { consumerName } from "./request.ts";
+import type { NamedTarget, SourcingTarget } from "./target.ts";
 
 const { int, readStruct, string, struct, uint64 } = json;
 
@@ -173,12 +174,15 @@ export function exportPosition(store: MessageStore, key: string, position: Posit
 /** Writes the results of `exportPosition` into a restored stream. Throws a `SyntaxError` if one is malformed. */
 export function restorePositions(
   store: MessageStore,
+  target: NamedTarget,
   sources: readonly StreamSource[],
   exported: readonly (readonly string[])[],
 ): void {
-  const keys = new Set(sources.map((config) => new Origin("source", config).key));
+  const origins = sources.map((config) => new Origin("source", config));
+  const byKey = new Map(origins.map((origin) => [origin.key, origin]));
   for (const [key = "", note = "", ...times] of exported) {
-    if (!keys.has(key)) continue;
+    const origin = byKey.get(key);
+    if (origin === undefined) continue;
     const position = readNote(note)?.position;
     // These texts become parts of subjects and headers.
     const isSound =
@@ -187,6 +191,9 @@ export function restorePositions(
       /^[!-~]{0,256}$/.test(position.identity) &&
       (position.since === "" || parseTime(position.since) !== null);
     if (!isSound) throw new SyntaxError("invalid position of a source");
+    // In another account or domain, the stream would share the consumer with the original.
+    const ownNames = [false, true].map((isRepeated) => consumerName(target, origin, isRepeated));
+    if (!ownNames.includes(position.consumer)) position.consumer = position.consumerKind = "";
     returnTo(store, position, position.seq);
     position.times = CopyTimes.parse(times);
     position.times.markUnsaved();

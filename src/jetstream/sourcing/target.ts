@@ -38,3 +38,6 @@ interface SourcingConfig {
   readonly mirror?: StreamSource | null | undefined;
   readonly sources?: readonly StreamSource[] | null | undefined;
 }
+
+/** What tells the streams apart that copy one origin. */
+export type NamedTarget = Pick<SourcingTarget, "name" | "bus" | "domain">;

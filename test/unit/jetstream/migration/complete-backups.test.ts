@@ -111,3 +111,24 @@ test("a backup of version 1 gives a source its position, and a malformed one is 
   match(restored({ identity: "\r\n" }).error.description, /invalid position of a source/);
   match(restored({}, ['["a","b",0,0,null,0,[5,4,1]]']).error.description, /invalid IDs of a spool/);
 });
+
+for (const retention of ["workqueue", "interest"])
+  test(`a backup in another domain shares no consumer with the original, with ${retention} retention`, () => {
+    const start = (domain: string): Harness => {
+      const h = new Harness({ domain });
+      h.addStream({ name: "O", subjects: ["o"], retention });
+      return h;
+    };
+    const consumersOf = (h: Harness): string[] => {
+      h.advance(3000);
+      return h.api("CONSUMER.NAMES.O").consumers;
+    };
+    const [original, successor, other] = [start("a"), start("a"), start("b")] as const;
+    original.addStream({ sources: [{ name: "O" }] });
+    const names = consumersOf(original);
+    const { backup, config } = takeBackup(original);
+    for (const h of [successor, other]) equal(restore(h, backup, config).error, undefined);
+    deepEqual(consumersOf(successor), names);
+    const [own = "", ...more] = consumersOf(other);
+    deepEqual([own.startsWith("JS_SRC_"), names.includes(own), more], [true, false, []]);
+  });
