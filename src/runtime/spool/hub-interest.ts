@@ -3,9 +3,8 @@
  * interest counts for at least a minute, because a hub that shuts down stops its streams before its
  * links. A hub that was never reached may want anything.
  */
-import { isValidInterest, type Latin1, type Link, type Message } from "../../core/index.ts";
-import { type Millis, subjectOf, Sublist } from "../../core/index.ts";
-import type { SpoolHost } from "../../spool/index.ts";
+import { isValidInterest, type Latin1, type Link, type Millis, Sublist } from "../../core/index.ts";
+import { type SpoolHost, type Subjected, subjectOf } from "../../spool/index.ts";
 import type { Log } from "../../storage/index.ts";
 
 const NOTE = "hub.interest";
@@ -75,7 +74,7 @@ export class HubInterest {
     this.#cancelPause = null;
   }
 
-  mayWant(m: Message): boolean {
+  mayWant(m: Subjected): boolean {
     const subject = subjectOf(m);
     return subject.startsWith("_") || this.#index.match(subject, []).length > 0;
   }

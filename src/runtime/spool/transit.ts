@@ -16,7 +16,15 @@ import {
   repeatAge,
   type Subscription,
 } from "../../core/index.ts";
-import { AT_SITE, EARLIER, OUTSIDE, type Spool, SpoolRecord, URGENT } from "../../spool/index.ts";
+import {
+  AT_SITE,
+  EARLIER,
+  OUTSIDE,
+  type Spool,
+  SpoolRecord,
+  type Subjected,
+  URGENT,
+} from "../../spool/index.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { HubInterest } from "./hub-interest.ts";
 import { spoolReplyOf } from "./inbox.ts";
@@ -68,7 +76,7 @@ export class Transit {
     this.hubInterest = new HubInterest(owner.spool.queue.log, owner.host);
   }
 
-  mayBeWanted(m: Message): boolean {
+  mayBeWanted(m: Subjected): boolean {
     return this.#spool.stored.all.match(m) || this.hubInterest.mayWant(m);
   }
 
@@ -89,10 +97,10 @@ export class Transit {
 
   /** Stores or refuses a message. `groups` have been served, and `isOutside` says that `subjects` does not cover it. */
   take(source: Link, m: Message, groups: string, isOutside: boolean): boolean {
-    const isAtSite = isOutside && this.#isAtSite(source, m);
+    const isAtSite = (isOutside || !this.#owner.isDurable) && this.#isAtSite(source, m);
     const seq = this.#heldCopyOf(m) || this.#store(source, m, groups, isOutside, isAtSite);
     if (seq === 0) this.#refuse(source, m);
-    else this.stored(source, seq, isOutside && !isAtSite ? m : null);
+    else this.stored(source, seq, isAtSite ? null : m);
     return seq > 0;
   }
 
@@ -113,17 +121,21 @@ export class Transit {
     for (const [own, reply] of unsafe ?? []) {
       if (own > seq) break;
       const isKept = !spool.queue.has(own) || (this.#owner.isDurable && spool.isCommitted(own));
-      if (!isKept && !this.#returns(link, own, reply)) return false;
+      if (!isKept && !this.#isUnwanted(link, own, reply)) return false;
       unsafe?.delete(own);
     }
     return true;
   }
 
-  /** A message that the hub does not take would delay its sender's `safe` without end, so the sender keeps it instead. */
-  #returns(link: Link, seq: number, reply: string): boolean {
+  /**
+   * A message that the hub does not take would delay its sender's `safe` without end. It is returned
+   * to the sender if that is possible. Otherwise it stays here, and delays `safe` only while the hub may want it.
+   */
+  #isUnwanted(link: Link, seq: number, reply: string): boolean {
     const [spool, record] = [this.#spool, this.#record];
-    if (reply === "" || !this.#owner.isReady || !spool.queue.read(seq, record)) return false;
+    if (!this.#owner.isReady || !spool.queue.read(seq, record)) return false;
     if (spool.stateOf(record) !== "skipped") return false;
+    if (reply === "") return !this.mayBeWanted(spool.prefix.apply(record) ?? record);
     this.#owner.host.port.askPeer(link, reply, "", UNWANTED);
     spool.drop(seq, "unneeded");
     this.#owner.wake();

@@ -161,6 +161,25 @@ for (const lateAt of ["hub", "site"] as const)
     deepEqual([late.count, late.repeats], [waiting, 0]);
   });
 
+for (const [spool, isLocal] of [
+  ["", false],
+  ["", true],
+  ["confirm: hub", false],
+] as const)
+  test(`a written spool in memory confirms past a subject that the hub does not want (local subscriber: ${isLocal}) ${spool}`, async (t) => {
+    const siteRemote = 'spool { subjects: ["t.>", "u.>"], store: memory }';
+    const chain = await Chain.start(t, { site: "queue", siteRemote, spool });
+    const local = chain.at("site").subscribe(isLocal ? "u.>" : "other");
+    chain.publish(5, ["u.a"]);
+    chain.publish(100);
+    await run(MINUTE);
+    deepEqual(counts(chain), isLocal || spool !== "" ? [0, 5] : [5, 0]);
+    const late = chain.at("hub").subscribe("u.>");
+    await chain.drain();
+    deepEqual([late.count, late.repeats, local.count, local.repeats], [5, 0, isLocal ? 5 : 0, 0]);
+    equal((await chain.stored()).count, 100);
+  });
+
 test("a site that loses its uplink in a reload leaves the unconfirmed messages to the machine", async (t) => {
   const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true });
   chain.at("site").subscribe("t.>");
