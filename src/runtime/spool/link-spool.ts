@@ -361,14 +361,19 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   claims(source: Link | null, m: Message): boolean {
     if (this.isSending) return false;
-    return this.#selection.indexOf(source, m) >= 0 || this.#isInTransit(source, m);
+    return this.selects(source, m) || this.#isInTransit(source, m);
+  }
+
+  /** Whether `subjects` covers the message. */
+  selects(source: Link | null, m: Message): boolean {
+    return this.#selection.indexOf(source, m) >= 0;
   }
 
   /** A message that is refused before routing reaches the site's receivers once, when it is sent again. */
   refuses(source: Link, m: Message): boolean {
     const transit = this.#transit;
     if (!transit || source.account !== this.#account || !this.#isInTransit(source, m)) return false;
-    const isTaken = this.#selection.indexOf(source, m) >= 0 || transit.mayBeWanted(m);
+    const isTaken = this.selects(source, m) || transit.mayBeWanted(m);
     return isTaken && transit.refuses(source, m);
   }
 
@@ -437,7 +442,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       this.#writer = source;
     }
     const { queues } = this.#account.resolve(m).result;
-    const served = servedGroups(source, m, queues);
+    const served = servedGroups(this, source, m, queues);
     if (source !== null && this.#selection.acknowledges(source, m))
       return this.#takeAndAnswer(source, m, served);
     const single = withoutBatch(m);
@@ -496,7 +501,12 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 }
 
 /** The queue groups that get the message now, or got it before it came here. */
-function servedGroups(source: Link | null, m: Message, queues: readonly QueueGroup[]): string {
+function servedGroups(
+  own: LinkSpool,
+  source: Link | null,
+  m: Message,
+  queues: readonly QueueGroup[],
+): string {
   const custody = source?.leaf?.custody;
   const isTold =
     custody?.isAtSite === true && custody.isWanted && m.queues !== null && hasSpoolReply(m);
@@ -513,9 +523,32 @@ function servedGroups(source: Link | null, m: Message, queues: readonly QueueGro
           ? link !== source || link.echo
           : link.leaf.relay?.claims(source, m) !== true && !isLeafEcho(source, m, link);
     }
-    if (isServed) served = served === "" ? name : `${served} ${name}`;
+    if (isServed || isLeftToOther(own, source, m, subs))
+      served = served === "" ? name : `${served} ${name}`;
   }
   return served;
+}
+
+/**
+ * Whether another spool gives the message to a group whose members are all behind spools. A site's
+ * uplinks take turns for a message outside their `subjects`, as they would without a spool.
+ */
+function isLeftToOther(
+  own: LinkSpool,
+  source: Link | null,
+  m: Message,
+  members: readonly Subscription[],
+): boolean {
+  let chosen: LinkSpool | null = null;
+  let uplinks = 0;
+  let isSelected = false;
+  for (const { link } of members) {
+    const relay = link.leaf?.relay;
+    if (source === null || !(relay instanceof LinkSpool) || isLeafEcho(source, m, link)) continue;
+    if (relay.selects(source, m)) isSelected = true;
+    else if (source.inMsgs % ++uplinks === 0) chosen = relay;
+  }
+  return chosen === null ? isSelected && !own.selects(source, m) : chosen !== own;
 }
 
 function hasMemberAt(link: Link, members: readonly Subscription[]): boolean {

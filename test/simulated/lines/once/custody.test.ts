@@ -250,3 +250,26 @@ test("a queue group at the hub gets a job once, whatever the machine knew of it"
   deepEqual([atMachine?.messages.length, atHub?.messages.length], [10, 10]);
   deepEqual([hub?.group.count, hub?.group.repeats], [20, 0]);
 });
+
+for (const lateHub of [null, 0, 1])
+  test(`a queue group at two hubs gets each job of a machine once (hub down: ${lateHub})`, async (t) => {
+    const [tree, machine, site, ...hubs] = await start(
+      t,
+      { ...MACHINE, above: ["site"] },
+      { name: "site", above: ["hub", "backup"] },
+      { name: "hub" },
+      { name: "backup" },
+    );
+    // The subscription 5 is the site's own member of the shared group.
+    site?.app.unsubscribe(5);
+    const line = tree.hops.find(({ upper }) => upper === hubs[lateHub ?? -1])?.line;
+    if (line) line.isOn = false;
+    line?.reset();
+    await run(SECOND);
+    publish(machine, 1, 20, "u.a");
+    await run(5 * SECOND);
+    if (line) line.isOn = true;
+    await run(MINUTE);
+    deepEqual([tree.shared.count, tree.shared.repeats, waiting(site)], [20, 0, 0]);
+    for (const { plain, group } of hubs) deepEqual([plain.count, group.count], [20, 20]);
+  });
