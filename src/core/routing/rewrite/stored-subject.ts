@@ -45,12 +45,14 @@ export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match:
 
 /**
  * The receivers of a spool's repeat. Clients and queue groups have the first copy. A stream may have
- * refused that, and service imports and other servers may lead to one.
+ * refused that, and service imports and other servers may lead to one. For a Frond leaf node, that is known.
  */
 function withoutClients(engine: RoutingHost, { result }: Match): Match {
-  const subs = [...result.singles, ...result.servers].filter(
-    (sub) => readerOf(sub).link.kind !== KIND_CLIENT,
-  );
+  const subs = [...result.singles, ...result.servers].filter((sub) => {
+    const { kind, leaf } = readerOf(sub).link;
+    if (leaf?.peerKind !== "frond") return kind !== KIND_CLIENT;
+    return leaf.peerReachesJetStream || leaf.peerIsClustered;
+  });
   return new Match(buildResult([partOf(subs)], engine.output.pool), null);
 }
 

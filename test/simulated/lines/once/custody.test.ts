@@ -273,3 +273,29 @@ for (const lateHub of [null, 0, 1])
     deepEqual([tree.shared.count, tree.shared.repeats, waiting(site)], [20, 0, 0]);
     for (const { plain, group } of hubs) deepEqual([plain.count, group.count], [20, 20]);
   });
+
+for (const stream of [null, "own"] as const)
+  test(`a reset repeats an outage only at a neighbour that has JetStream (${stream !== null})`, async (t) => {
+    const [tree, machine, neighbour, site, hub] = await start(
+      t,
+      { ...MACHINE, above: ["site"] },
+      { name: "neighbour", above: ["site"], stream },
+      { name: "site", above: ["hub"], hasStoreDir: false },
+      { name: "hub" },
+    );
+    const { line } = hopOf(tree, site);
+    line.isOn = false;
+    line.reset();
+    if (stream !== null) await limit(neighbour, 10);
+    publish(machine, 1, 20);
+    await run(5 * SECOND);
+    hopOf(tree, machine).line.reset();
+    await run(MINUTE);
+    line.isOn = true;
+    if (stream !== null) {
+      await limit(neighbour, -1);
+      await expectStored(machine, neighbour, 20);
+    } else deepEqual([neighbour?.plain.count, neighbour?.plain.repeats], [20, 0]);
+    await run(MINUTE);
+    deepEqual([hub?.plain.count, waiting(machine)], [20, 0]);
+  });
