@@ -3,6 +3,7 @@ import {
   type Assurance,
   type BaseEngine,
   type ClosedState,
+  FAR_JETSTREAM,
   type FeaturePort,
   hashBytes,
   type Latin1,
@@ -91,6 +92,7 @@ export class SpoolLink implements HubLink {
   /** The message that is being passed to the link. */
   sending: SpoolRecord | null = null;
   sendsUrgent = false;
+  mayHideJetStream = false;
   /** The link's messages in both directions that are the spool's, and the size of the incoming ones. */
   ownMessages = 0;
   #ownBytesIn = 0;
@@ -376,6 +378,8 @@ export class SpoolLink implements HubLink {
     this.#sendFilter = leaf.sendFilter;
     this.#receiveFilter = leaf.receiveFilter;
     if (this.#inboxState === "unused") this.#inbox = newInbox(leaf, this.#owner);
+    const canLearn = leaf.sendFilter?.allows(FAR_JETSTREAM) !== false;
+    this.mayHideJetStream = !canLearn && !this.isNatsServer && !this.isInboxDirect;
     // A new message's ID then repeats parts of its reply subject, which compression removes.
     if (this.#inbox !== null) this.#owner.spool.queue.setIdToken(this.#inbox.token);
     this.#warn();

@@ -46,6 +46,7 @@ export class PlainLink implements HubLink {
   isClustered = false;
   isSite = false;
   reachesJetStream = false;
+  mayHideJetStream = false;
   isInboxDirect = false;
   hasInbox = false;
   interestKey = 0;

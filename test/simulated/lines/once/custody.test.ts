@@ -299,3 +299,26 @@ for (const stream of [null, "own"] as const)
     await run(MINUTE);
     deepEqual([hub?.plain.count, waiting(machine)], [20, 0]);
   });
+
+test("a login that may publish only its readings finds a far stream that joins later", async (t) => {
+  const [tree, machine, archive] = await start(
+    t,
+    { ...MACHINE, above: ["hub"], login: "narrow" },
+    { name: "archive", above: ["hub"], stream: "own" },
+    { name: "hub" },
+  );
+  await limit(archive, 10);
+  const { line } = hopOf(tree, archive);
+  line.isOn = false;
+  line.reset();
+  await run(SECOND);
+  hopOf(tree, machine).line.reset();
+  await run(MINUTE);
+  line.isOn = true;
+  await run(MINUTE);
+  publish(machine, 1, 100);
+  await run(MINUTE);
+  equal(waiting(machine), 90);
+  await limit(archive, -1);
+  await expectStored(machine, archive, 100);
+});

@@ -35,6 +35,8 @@ export interface Place {
   readonly maps: boolean;
   /** Whether the logins below it may subscribe to an inbox. */
   readonly allowsInbox: boolean;
+  /** Its login at the servers above may publish only the machine's subjects. */
+  readonly login?: "narrow";
   /** Further lines of its spools, and of its blocks `jetstream` and `leafnodes`. */
   readonly spool?: string;
   readonly jetstream?: string;
@@ -218,6 +220,7 @@ function configOf({ place, dir }: Node): string {
   const { name, stream } = place;
   const login = (user: string, more = ""): string => `{ user: ${user}, password: p\n${more}\n}`;
   const edge = login("edge", place.allowsInbox ? "" : 'permissions { subscribe: ["commands.>"] }');
+  const narrow = login("narrow", 'permissions { publish: ["t.>", "u.>"] }');
   const jetstream = (isHere: boolean): string => (isHere ? "jetstream: enabled" : "");
   const imported = stream === "stream" ? "t.>" : "u.>";
   const [serviceImport, serviceExport] =
@@ -229,13 +232,13 @@ function configOf({ place, dir }: Node): string {
       ? ""
       : `spool { subjects: ${JSON.stringify(place.spooled)}\n${place.spool ?? ""}\n}`;
   const remotes = place.above.map(
-    (host) => `{ url: "nats://edge:p@${host}:7422", account: A\n${spool}\n}`,
+    (host) => `{ url: "nats://${place.login ?? "edge"}:p@${host}:7422", account: A\n${spool}\n}`,
   );
   return `server_name: ${name}
     ${place.hasStoreDir ? `store_dir: "${dir}"` : ""}
     ${stream === null ? "" : `jetstream { domain: ${name}\n${place.jetstream ?? ""}\n}`}
     accounts {
-      A { users: [${login("app")}, ${edge}], exports: [{ stream: "${imported}" }]
+      A { users: [${login("app")}, ${edge}, ${narrow}], exports: [{ stream: "${imported}" }]
         ${jetstream(stream === "own")}
         ${serviceImport}
         ${place.maps ? 'mappings { "m.a": "t.m" }' : ""}
