@@ -431,10 +431,11 @@ interface Limits extends ValuesOf<typeof LIMITS> {
 interface Shaping {
     /** The subjects whose messages overtake all others. */
     readonly urgent: readonly string[];
-    /** How long other messages are collected before they are sent. 0 sends them at once. */
-    readonly linger: Millis;
-    /** Set if `linger` was given. Otherwise the readings of a busy spool linger briefly. */
-    readonly hasLinger?: boolean;
+    /**
+     * How long other messages are collected before they are sent. 0 sends them at once. If it is null,
+     * only the readings of a busy spool linger, and briefly.
+     */
+    readonly linger: Millis | null;
     /** Bytes per second after compression. 0 means no limit. */
     readonly maxBandwidth: number;
 }
@@ -542,8 +543,8 @@ interface JetStreamOptions {
     readonly metaCompactSize: number;
     readonly metaCompactSync: boolean;
     readonly tpm: null;
-    readonly streams?: readonly DeclaredStream[];
-    readonly buckets?: readonly DeclaredBucket[];
+    readonly streams: readonly DeclaredStream[];
+    readonly buckets: readonly DeclaredBucket[];
 }
 /** What declared streams and buckets have in common. */
 interface DeclaredEntry {
@@ -653,10 +654,10 @@ interface FleetOptions {
     /** Null: `fleet` in `store_dir`, or in the working directory. */
     readonly dir: string | null;
     readonly maxBytes: number;
-    readonly requestsOnly?: boolean;
-    readonly stripPrefix?: boolean;
+    readonly requestsOnly: boolean;
+    readonly stripPrefix: boolean;
     /** The public keys that may replace the file with this option. */
-    readonly configKeys?: readonly string[];
+    readonly configKeys: readonly string[];
 }
 
 /** A limit or rate of 0 means none. */
@@ -670,23 +671,23 @@ interface SpoolOptions {
     readonly maxAge: Millis;
     readonly discard: "auto" | "old" | "new";
     readonly sync: Millis | "auto" | "always";
-    readonly keepDelivered?: Millis | undefined;
+    readonly keepDelivered: Millis;
     /** Messages per second. */
     readonly rate: number;
     readonly noInterest: Millis | "keep" | "drop";
     readonly requests: boolean;
-    readonly acknowledge?: boolean | undefined;
+    readonly acknowledge: boolean;
     readonly confirm: "auto" | "stream" | "hub";
-    readonly batch?: boolean;
+    readonly batch: boolean;
     readonly latest: readonly string[];
-    readonly timestamp?: "off" | "header" | "json" | undefined;
-    readonly timeKey?: string | undefined;
+    readonly timestamp: "off" | "header" | "json";
+    readonly timeKey: string;
     /** Only a remote's spool has one. `{{name()}}` stands for the name of the device or the server. */
     readonly prefix?: string | undefined;
 }
 /** Null uses the value in `leafnodes`. */
 type ShapingOverrides = {
-    readonly [K in Exclude<keyof Shaping, "hasLinger">]: Shaping[K] | null;
+    readonly [K in keyof Shaping]: Shaping[K] | null;
 };
 /** A hub's entry for a leaf node, with `user` or `name` or both. It has a spool if it has subjects. */
 interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {
@@ -739,10 +740,10 @@ interface Options extends Readonly<Limits> {
     readonly noAuthUser: string | null;
     readonly systemAccount: string | null;
     readonly noSystemAccount: boolean;
-    /** Absent or 0: derived from `maxControlLine` and the kinds of logins. */
-    readonly maxConnectLine?: number;
-    /** Absent or empty: all are allowed. */
-    readonly allowedAlgorithms?: readonly string[];
+    /** 0: derived from `maxControlLine` and the kinds of logins. */
+    readonly maxConnectLine: number;
+    /** Empty: all are allowed. */
+    readonly allowedAlgorithms: readonly string[];
     /** Operator JWTs, or names of files that hold one. */
     readonly operator: readonly string[];
     readonly trustedKeys: readonly string[];
@@ -925,7 +926,7 @@ interface LeafNodesOptions extends Shaping {
     readonly compression: CompressionOptions;
     readonly isolateLeafnodeInterest: boolean;
     /** For each account. 0 lists no new devices. */
-    readonly maxRosterSize?: number;
+    readonly maxRosterSize: number;
     /** null uses the top-level value. */
     readonly pingInterval: Millis | null;
     readonly pingMax: number | null;
@@ -960,7 +961,7 @@ interface LeafRemoteOptions extends Shaping {
     /** The functions that a program gave for `token`, `password` and `credentials`. */
     readonly secrets?: SecretFunctions;
     /** Whether a token is also sent as the user name. If it is null, the hub's refusals decide. */
-    readonly tokenAsUser?: boolean | null;
+    readonly tokenAsUser: boolean | null;
     /** A user seed, `SU…`. */
     readonly nkey: string | null;
     readonly tls: TlsOptions | null;
@@ -979,10 +980,8 @@ interface LeafRemoteOptions extends Shaping {
     readonly isolateLeafnodeInterest: boolean;
     readonly requestIsolation: boolean;
     readonly compression: CompressionOptions;
-    readonly firstInfoTimeout: Millis;
-    /** Set if `firstInfoTimeout` or `reconnectMax` was given. Their defaults follow the line. */
-    readonly hasInfoTimeout?: boolean;
-    readonly hasReconnectMax?: boolean;
+    /** null adapts the timeout to the line. */
+    readonly firstInfoTimeout: Millis | null;
     /** null uses the value in `leafnodes`. */
     readonly dialTimeout: Millis | null;
     readonly disabled: boolean;
@@ -990,8 +989,8 @@ interface LeafRemoteOptions extends Shaping {
     readonly ignoreDiscoveredServers: boolean;
     /** Whether `/healthz?links=1` fails while this link is down. */
     readonly required: boolean;
-    /** The maximum delay of the exponential backoff between attempts. */
-    readonly reconnectMax: Millis;
+    /** The maximum delay of the exponential backoff between attempts. If it is null, the cause of the failure decides. */
+    readonly reconnectMax: Millis | null;
     /** null uses the value in `leafnodes`. */
     readonly maxPending: number | null;
     /** null uses the value in `leafnodes`. */
@@ -1000,7 +999,7 @@ interface LeafRemoteOptions extends Shaping {
     readonly maxLag: Millis | null;
     readonly filter: LinkFilter | null;
     readonly spool: SpoolOptions | null;
-    readonly fleet?: FleetOptions | null;
+    readonly fleet: FleetOptions | null;
 }
 interface HttpProxyOptions {
     readonly url: string;
@@ -1060,7 +1059,7 @@ interface MqttOptions {
     readonly rejectQos2Publish: boolean;
     readonly downgradeQos2Subscribe: boolean;
     /** Further ports of the same broker. */
-    readonly listeners?: readonly MqttListenerOptions[];
+    readonly listeners: readonly MqttListenerOptions[];
 }
 interface MqttListenerOptions {
     readonly host: string;

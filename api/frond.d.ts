@@ -805,7 +805,7 @@ interface LeafNodesInput {
      * How long messages for an incoming leaf node are collected, to be compressed together. If it is
      * not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond.
      */
-    readonly linger?: number | string | undefined;
+    readonly linger?: number | string | null | undefined;
     /**
      * Bytes per second sent to an incoming leaf node, after compression. 0 means no limit. Only
      * Frond. Default: `0`.
@@ -1423,10 +1423,10 @@ interface RemoteOptionsInput {
     /** Compression of this link. A reload that changes it reconnects the link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
     /**
-     * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:
-     * `1s`.
+     * Timeout for the remote's first INFO. If it is not set, the timeout is 1 s, and a slow line gets
+     * more time.
      */
-    readonly firstInfoTimeout?: number | string | undefined;
+    readonly firstInfoTimeout?: number | string | null | undefined;
     /** Timeout for connecting. Defaults to the value in `leafnodes`. */
     readonly dialTimeout?: number | string | null | undefined;
     /** Do not connect to this remote. Default: `false`. */
@@ -1449,14 +1449,14 @@ interface RemoteOptionsInput {
      * set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login.
      * Only Frond.
      */
-    readonly reconnectMax?: number | string | undefined;
+    readonly reconnectMax?: number | string | null | undefined;
     /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
     readonly urgent?: string | readonly string[] | undefined;
     /**
      * How long messages for the remote are collected, to be compressed together. If it is not set, a
      * busy spool's messages for a stream wait up to 20 ms. Only Frond.
      */
-    readonly linger?: number | string | undefined;
+    readonly linger?: number | string | null | undefined;
     /**
      * Bytes per second sent to the remote, after compression. 0 means no limit. Only Frond. Default:
      * `0`.
@@ -2046,38 +2046,38 @@ interface SpoolState {
      * The other messages that left without a confirmation: the remote's filter dropped them, their
      * queue group got them elsewhere, they were MQTT copies that nobody needed, or they were purged.
      */
-    readonly removed?: Readonly<Record<"filtered" | "served" | "unneeded" | "purged", number>>;
+    readonly removed: Readonly<Record<"filtered" | "served" | "unneeded" | "purged", number>>;
     /** Why streams cannot acknowledge messages on this link, and what to change; or "". */
-    readonly warning?: string;
+    readonly warning: string;
     /** How often a stream refused a message or did not answer. The message is kept. */
     readonly refused: number;
     /** Why the other end does not take a stored message now, or "". */
     readonly refusal: string;
     /** The messages that a stream has acknowledged, and those that only the hub has confirmed. */
-    readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    readonly confirmed: Readonly<Record<"stream" | "hub", number>>;
     /** With `batch`: the messages that batches have confirmed on the current link, and why others go one by one, or "". */
     readonly batches?: {
         readonly confirmed: number;
         readonly problem: string;
     };
     /** The bytes of lookups, probes and messages that were sent again, before compression. */
-    readonly overheadBytes?: number;
+    readonly overheadBytes: number;
     /** Messages that were lost to damaged files. */
     readonly damaged: number;
     /** Like `discarded` and `damaged`, but since the spool's folder was created. */
-    readonly lost?: Readonly<Record<DiscardReason | "damaged", number>>;
+    readonly lost: Readonly<Record<DiscardReason | "damaged", number>>;
     /** The saved list of those losses, and of purges. */
-    readonly losses?: readonly SpoolLoss[];
+    readonly losses: readonly SpoolLoss[];
     /** The size of the closed files that `keep_delivered` keeps. */
-    readonly keptBytes?: number;
+    readonly keptBytes: number;
     /** A limit is reached, so new messages cause discards. */
     readonly isFull: boolean;
     /** Why the disk cannot be written, or "". */
     readonly error: string;
     /** The milliseconds since a limit or a damaged file last cost a message, or null if none has. */
-    readonly lastLossAge?: number | null;
+    readonly lastLossAge: number | null;
     /** The limit that the backlog will reach first at its present rate, and in how many milliseconds. */
-    readonly nextDiscard?: {
+    readonly nextDiscard: {
         readonly reason: "maxBytes" | "maxMsgs" | "maxAge";
         readonly delay: number;
     } | null;

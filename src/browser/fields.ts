@@ -112,6 +112,14 @@ export class Fields {
     return kind.read(value) ?? this.fail(name, `expected ${kind.expected}`);
   }
 
+  /** Reads the members that `kinds` names. All others, and the absent ones, keep their defaults. */
+  over<T extends object>(defaults: T, kinds: { readonly [K in keyof T]?: Kind<T[K]> }): T {
+    const given = Object.entries(kinds as Record<string, Kind<unknown>>)
+      .map(([name, kind]) => [name, this.get(name, kind)] as const)
+      .filter(([, value]) => value !== null);
+    return { ...defaults, ...Object.fromEntries(given) };
+  }
+
   /** Rejects the members that were not read. */
   end(): void {
     for (const [name, value] of Object.entries(this.#object)) {

@@ -7,7 +7,8 @@ import type { SpoolsOptions } from "../runtime/spool/wanted.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "../runtime/version.ts";
 import { callback, COUNT, Fields, FLAG, type Kind, list, OBJECT, where } from "./fields.ts";
 import type { LeafOptions } from "./input.ts";
-import { type BrowserRemoteReader, CONNECT_TIMEOUT, INTERVAL } from "./remote-reader.ts";
+import { CONNECT_TIMEOUT } from "./platform.ts";
+import { type BrowserRemoteReader, INTERVAL } from "./remote-reader.ts";
 
 export type NodeOptions = DialOptions & SpoolsOptions;
 

@@ -5,11 +5,15 @@ import type { Connector, LeafPlatform } from "../runtime/platform.ts";
 import { turnLimiter } from "../runtime/turn-limiter.ts";
 import { openWebSocket } from "./websocket-wire.ts";
 
+/** Longer than in Node, because mobile networks are slow and a page's thread may be busy. */
+export const CONNECT_TIMEOUT = 10_000;
+
 export const randomBytes = (length: number): Uint8Array =>
   crypto.getRandomValues(new Uint8Array(length));
 
 export class BrowserPlatform implements LeafPlatform {
   readonly clock = systemClock;
+  readonly firstInfoTimeout = CONNECT_TIMEOUT;
   readonly files: LeafPlatform["files"];
   #signer: LeafPlatform["crypto"] | null = null;
 

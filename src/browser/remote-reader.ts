@@ -1,8 +1,9 @@
 /** Converts a page's input for a remote into the options that the server layer uses. */
-import { spoolOptionsFault } from "../config/spool-options.ts";
+import { DEFAULT_SPOOL_DIRECTORY, spoolOptionsFault } from "../config/spool-options.ts";
 import { parseCredentials } from "../auth/keys/creds.ts";
 import { isUserSeed } from "../config/checks/nkey-format.ts";
 import type { LeafRemoteOptions, LinkFilter, ServerUrl, SpoolOptions } from "../config/index.ts";
+import { REMOTE_DEFAULTS, SPOOL_DEFAULTS } from "../config/remote-defaults.ts";
 import { spoolExportFault } from "../config/remote-options.ts";
 import { parseServerUrl } from "../config/tables/server-url.ts";
 import {
@@ -32,10 +33,8 @@ import {
 } from "./fields.ts";
 import type { LeafRemoteInput } from "./input.ts";
 
-/** Longer than in Node, because mobile networks are slow and a page's thread may be busy. */
-export const CONNECT_TIMEOUT = 10_000;
-/** Smaller than in Node, because a page also holds its persistent spool in memory. */
-const DEFAULT_SPOOL_BYTES = 64 * 1024 * 1024;
+/** The spool is smaller than in Node, because a page also holds its persistent spool in memory. */
+const PAGE_SPOOL_DEFAULTS = { ...SPOOL_DEFAULTS, maxBytes: 64 * 1024 * 1024 };
 const MIN_SPOOL_BYTES = 128;
 
 export const INTERVAL = where(DURATION, "above 0", (time) => time > 0);
@@ -86,43 +85,32 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
     const login = readLogin(fields);
     const spool = fields.get("spool", OBJECT);
     const remote: LeafRemoteOptions = {
+      ...fields.over(REMOTE_DEFAULTS, {
+        tokenAsUser: FLAG,
+        denyImports: RULES,
+        denyExports: RULES,
+        allowImports: SUBJECTS,
+        allowExports: SUBJECTS,
+        noRandomize: FLAG,
+        requestIsolation: FLAG,
+        ignoreDiscoveredServers: FLAG,
+        firstInfoTimeout: INTERVAL,
+        dialTimeout: INTERVAL,
+        reconnectMax: DURATION,
+        disabled: FLAG,
+        maxPending: SIZE,
+        pendingPolicy: word("drop", "pause", "close"),
+        maxLag: DURATION,
+        urgent: SUBJECTS,
+        linger: DURATION,
+        maxBandwidth: RATE,
+        filter: callback<LinkFilter>(),
+      }),
       urls: urls.map((url) => ((login.token ?? login.user) === null ? url : withLogin(url, login))),
       secrets: secretFunctions(login),
-      tokenAsUser: fields.get("tokenAsUser", FLAG),
       ...this.#keys(fields),
-      denyImports: fields.get("denyImports", RULES) ?? [],
-      denyExports: fields.get("denyExports", RULES) ?? [],
-      allowImports: fields.get("allowImports", SUBJECTS),
-      allowExports: fields.get("allowExports", SUBJECTS),
-      noRandomize: fields.get("noRandomize", FLAG) ?? false,
-      requestIsolation: fields.get("requestIsolation", FLAG) ?? false,
-      ignoreDiscoveredServers: fields.get("ignoreDiscoveredServers", FLAG) ?? false,
-      firstInfoTimeout: fields.get("firstInfoTimeout", INTERVAL) ?? CONNECT_TIMEOUT,
-      hasInfoTimeout: input.firstInfoTimeout !== undefined,
-      hasReconnectMax: input.reconnectMax !== undefined,
-      dialTimeout: fields.get("dialTimeout", INTERVAL),
-      reconnectMax: fields.get("reconnectMax", DURATION) ?? 30_000,
-      disabled: fields.get("disabled", FLAG) ?? false,
-      maxPending: fields.get("maxPending", SIZE),
-      pendingPolicy: fields.get("pendingPolicy", word("drop", "pause", "close")),
-      maxLag: fields.get("maxLag", DURATION),
-      urgent: fields.get("urgent", SUBJECTS) ?? [],
-      linger: fields.get("linger", DURATION) ?? 0,
-      ...(input.linger !== undefined && { hasLinger: true }),
-      maxBandwidth: fields.get("maxBandwidth", RATE) ?? 0,
-      filter: fields.get("filter", callback<LinkFilter>()),
       spool: spool && readSpool(new Fields(spool, fields.pathOf("spool"))),
-      fleet: null,
-      account: "$G",
-      hub: false,
-      required: false,
-      isolateLeafnodeInterest: false,
-      jetstreamClusterMigrate: null,
-      // The browser decides on TLS, proxies and compression.
-      tls: null,
-      proxy: null,
-      wsCompression: false,
-      wsNoMasking: false,
+      // The browser decides on compression.
       compression: { mode: "off", rttThresholds: [] },
     };
     fields.end();
@@ -175,25 +163,26 @@ function readSpool(fields: Fields): SpoolOptions {
   // Each IndexedDB write is durable. "always" would only make `flush()` hang on a full storage.
   const sync = fields.get("sync", either(word("auto", "always"), INTERVAL));
   const spool: SpoolOptions = {
-    subjects: fields.get("subjects", SUBJECTS) ?? [],
-    store: fields.get("store", word("file", "memory")) ?? "file",
-    dir: fields.get("dir", TEXT) || "spool",
-    maxBytes: fields.get("maxBytes", size) ?? DEFAULT_SPOOL_BYTES,
-    maxMsgs: fields.get("maxMsgs", COUNT) ?? 0,
-    // A page may stay closed for weeks, and its spool holds what a person wrote.
-    maxAge: fields.get("maxAge", DURATION) ?? 0,
-    discard: fields.get("discard", word("auto", "old", "new")) ?? "auto",
-    sync: typeof sync === "number" ? sync : "auto",
-    rate: fields.get("rate", COUNT) ?? 0,
-    noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",
-    acknowledge: fields.get("acknowledge", FLAG) ?? false,
-    requests: fields.get("requests", FLAG) ?? false,
-    confirm: fields.get("confirm", word("auto", "stream", "hub")) ?? "auto",
-    timestamp: fields.get("timestamp", word("header", "json", "off")) ?? "off",
-    timeKey: fields.get("timeKey", TEXT) ?? "time",
+    ...fields.over(PAGE_SPOOL_DEFAULTS, {
+      subjects: SUBJECTS,
+      store: word("file", "memory"),
+      maxBytes: size,
+      maxMsgs: COUNT,
+      maxAge: DURATION,
+      discard: word("auto", "old", "new"),
+      rate: COUNT,
+      noInterest: either(word("keep", "drop"), INTERVAL),
+      acknowledge: FLAG,
+      requests: FLAG,
+      confirm: word("auto", "stream", "hub"),
+      timestamp: word("header", "json", "off"),
+      timeKey: TEXT,
+      batch: FLAG,
+      latest: SUBJECTS,
+    }),
+    dir: fields.get("dir", TEXT) || DEFAULT_SPOOL_DIRECTORY,
+    ...(typeof sync === "number" && { sync }),
     prefix: fields.get("prefix", TEXT) ?? undefined,
-    batch: fields.get("batch", FLAG) ?? false,
-    latest: fields.get("latest", SUBJECTS) ?? [],
   };
   fields.end();
   const fault = spoolOptionsFault(spool);

@@ -13,14 +13,14 @@ export interface FleetOptions {
   /** Null: `fleet` in `store_dir`, or in the working directory. */
   readonly dir: string | null;
   readonly maxBytes: number;
-  readonly requestsOnly?: boolean;
-  readonly stripPrefix?: boolean;
+  readonly requestsOnly: boolean;
+  readonly stripPrefix: boolean;
   /** The public keys that may replace the file with this option. */
-  readonly configKeys?: readonly string[];
+  readonly configKeys: readonly string[];
 }
 
-export const hasConfigKeys = (fleet: FleetOptions | null | undefined): boolean =>
-  (fleet?.configKeys?.length ?? 0) > 0;
+export const hasConfigKeys = (fleet: FleetOptions | null): boolean =>
+  fleet !== null && fleet.configKeys.length > 0;
 
 /** Why a name cannot be both a token of a subject and the name of a consumer, or null. */
 export function deviceNameFault(name: string): string | null {
@@ -29,10 +29,7 @@ export function deviceNameFault(name: string): string | null {
 }
 
 /** The directory of a remote's command queue, or "" if it has none on disk. */
-export function queueDirectory(
-  fleet: FleetOptions | null | undefined,
-  storeDir: string | null,
-): string {
+export function queueDirectory(fleet: FleetOptions | null, storeDir: string | null): string {
   if (fleet?.store !== "file") return "";
   return fleet.dir ?? (storeDir === null ? "fleet" : `${storeDir}/fleet`);
 }

@@ -547,7 +547,7 @@ export interface LeafNodesInput {
    * How long messages for an incoming leaf node are collected, to be compressed together. If it is
    * not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond.
    */
-  readonly linger?: number | string | undefined;
+  readonly linger?: number | string | null | undefined;
   /**
    * Bytes per second sent to an incoming leaf node, after compression. 0 means no limit. Only
    * Frond. Default: `0`.
@@ -1177,10 +1177,10 @@ export interface RemoteOptionsInput {
   /** Compression of this link. A reload that changes it reconnects the link. Default: `s2_auto`. */
   readonly compression?: boolean | string | CompressionInput | undefined;
   /**
-   * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:
-   * `1s`.
+   * Timeout for the remote's first INFO. If it is not set, the timeout is 1 s, and a slow line gets
+   * more time.
    */
-  readonly firstInfoTimeout?: number | string | undefined;
+  readonly firstInfoTimeout?: number | string | null | undefined;
   /** Timeout for connecting. Defaults to the value in `leafnodes`. */
   readonly dialTimeout?: number | string | null | undefined;
   /** Do not connect to this remote. Default: `false`. */
@@ -1203,14 +1203,14 @@ export interface RemoteOptionsInput {
    * set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login.
    * Only Frond.
    */
-  readonly reconnectMax?: number | string | undefined;
+  readonly reconnectMax?: number | string | null | undefined;
   /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
   readonly urgent?: string | readonly string[] | undefined;
   /**
    * How long messages for the remote are collected, to be compressed together. If it is not set, a
    * busy spool's messages for a stream wait up to 20 ms. Only Frond.
    */
-  readonly linger?: number | string | undefined;
+  readonly linger?: number | string | null | undefined;
   /**
    * Bytes per second sent to the remote, after compression. 0 means no limit. Only Frond. Default:
    * `0`.

@@ -61,10 +61,10 @@ export function wireEntry(engine: BaseEngine, link: Link, way: keyof WireTraffic
 /** The options in effect on a link, or undefined if it has none. */
 export function shapingJson({ paced }: Link): JsonObject | undefined {
   if (!paced?.shaper) return undefined;
-  const { urgent, linger, maxBandwidth } = paced.shaper.options;
+  const { urgent, maxBandwidth } = paced.shaper.options;
   return {
     urgent,
-    linger: formatDuration(linger),
+    linger: formatDuration(paced.shaper.linger),
     max_bandwidth: maxBandwidth,
     urgent_pending_bytes: paced.shaper.urgentBytes,
   };
@@ -76,6 +76,6 @@ export function shapingNote({ urgent, linger }: Shaping, subject: Latin1): strin
   if (new UrgentSubjects(urgent).has(bytes, 0, bytes.length)) {
     return "urgent: it overtakes the messages that wait";
   }
-  if (linger === 0 || isInbox(bytes, 0, bytes.length)) return "";
+  if (!linger || isInbox(bytes, 0, bytes.length)) return "";
   return `it lingers for up to ${formatDuration(linger)}, unless it is a request or a reply`;
 }

@@ -28,16 +28,16 @@ export interface SpoolView {
     readonly resent: number;
     readonly discarded: Readonly<Record<"maxBytes" | "maxMsgs" | "maxAge" | "noInterest", number>>;
     readonly replaced: number;
-    readonly removed?: Readonly<Record<string, number>>;
-    readonly warning?: string;
+    readonly removed: Readonly<Record<string, number>>;
+    readonly warning: string;
     readonly refused: number;
     readonly refusal: string;
-    readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    readonly confirmed: Readonly<Record<"stream" | "hub", number>>;
     readonly batches?: { readonly confirmed: number; readonly problem: string };
-    readonly overheadBytes?: number;
+    readonly overheadBytes: number;
     readonly damaged: number;
-    readonly lost?: Readonly<Record<Exclude<keyof typeof CAUSES, "purged">, number>>;
-    readonly losses?: readonly {
+    readonly lost: Readonly<Record<Exclude<keyof typeof CAUSES, "purged">, number>>;
+    readonly losses: readonly {
       readonly reason: keyof typeof CAUSES;
       readonly count: number;
       readonly firstSeq: number | null;
@@ -45,11 +45,11 @@ export interface SpoolView {
       readonly from: Date | null;
       readonly to: Date | null;
     }[];
-    readonly keptBytes?: number;
+    readonly keptBytes: number;
     readonly isFull: boolean;
     readonly error: string;
-    readonly lastLossAge?: Millis | null;
-    readonly nextDiscard?: {
+    readonly lastLossAge: Millis | null;
+    readonly nextDiscard: {
       readonly reason: keyof typeof LIMIT_NAMES;
       readonly delay: Millis;
     } | null;
@@ -68,12 +68,12 @@ export interface SpoolView {
 }
 
 function lostJson({ lost }: SpoolView["state"]): JsonObject | undefined {
-  const counts = Object.entries(lost ?? {}).filter(([, count]) => count > 0);
+  const counts = Object.entries(lost).filter(([, count]) => count > 0);
   const named = counts.map(([reason, count]) => [CAUSES[reason as keyof typeof CAUSES], count]);
   return named.length === 0 ? undefined : (Object.fromEntries(named) as JsonObject);
 }
 
-export const lossesJson = ({ losses = [] }: Pick<SpoolView["state"], "losses">): JsonObject[] =>
+export const lossesJson = ({ losses }: Pick<SpoolView["state"], "losses">): JsonObject[] =>
   losses.map(({ reason, count, firstSeq, lastSeq, from, to }) => ({
     cause: CAUSES[reason],
     count,
@@ -87,7 +87,7 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
   if (view === undefined) return undefined;
   const { state, limits } = view;
   const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
-  const { lastLossAge = null, nextDiscard = null } = state;
+  const { lastLossAge, nextDiscard } = state;
   return {
     msgs: state.msgs,
     bytes: state.bytes,
@@ -105,18 +105,18 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     warning: omit(state.warning),
     confirm: view.confirm,
     stream_subjects: omit(view.streamSubjects.map(latin1ToUtf8)),
-    confirmed: { stream: state.confirmed?.stream ?? 0, hub: state.confirmed?.hub ?? 0 },
+    confirmed: { ...state.confirmed },
     batches: state.batches && {
       confirmed: state.batches.confirmed,
       problem: omit(state.batches.problem),
     },
-    overhead_bytes: state.overheadBytes ?? 0,
+    overhead_bytes: state.overheadBytes,
     refused: state.refused,
     refusal: omit(state.refusal),
     damaged: state.damaged,
     lost: lostJson(state),
     losses: omit(lossesJson(state)),
-    kept_bytes: omit(state.keptBytes ?? 0),
+    kept_bytes: omit(state.keptBytes),
     full: state.isFull,
     limits: {
       max_bytes: limits.maxBytes,

@@ -1,6 +1,7 @@
 /** The `Platform` of Node: sockets, TLS, files, and crypto with its worker threads. */
 import { readFileSync, statSync } from "node:fs";
 import type { ServerUrl } from "../config/index.ts";
+import { FIRST_INFO_TIMEOUT } from "../config/remote-defaults.ts";
 import { joinHostPort } from "../transports/address-format.ts";
 import {
   buildClientTls,
@@ -48,6 +49,7 @@ export function nodePlatform(): ServerPlatform {
     files: FILES,
     world: nodeWorld,
     uptime: machineUptime,
+    firstInfoTimeout: FIRST_INFO_TIMEOUT,
     connector,
     listen: (options, accept) =>
       listenTcp(options, (socket) => accept(wireFromSocket(socket, NO_HANDLER))),

@@ -20,6 +20,8 @@ export interface Runtime {
 export interface LeafPlatform extends Runtime {
   /** The time since the machine booted, including suspends, or 0. A page does not know it. */
   readonly uptime?: () => Millis;
+  /** The time for a hub's first INFO on a fast line, if the remote does not set one. */
+  readonly firstInfoTimeout: Millis;
   readonly crypto: SigningCrypto;
   readonly files: Omit<Files, "config"> & { readonly config: Pick<ConfigHost, "join"> };
   /** The surroundings of an engine: memory, randomness, dates and the given log. */

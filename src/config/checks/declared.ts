@@ -14,7 +14,7 @@ interface Entry {
   readonly subjects: readonly string[];
 }
 
-function entriesOf({ streams = [], buckets = [] }: Options["jetstream"]): Entry[] {
+function entriesOf({ streams, buckets }: Options["jetstream"]): Entry[] {
   return [
     ...streams.map(({ name, account, subjects }) => ({
       title: `the stream ${quote(name)}`,

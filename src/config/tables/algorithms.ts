@@ -50,7 +50,7 @@ export function mlDsaKeysOf(options: Options): readonly string[] {
 
 /** The limit in force. It is raised where a CONNECT may carry a JWT or an ML-DSA signature, as for a hook. */
 export function maxConnectLineOf(options: Options, hasHook = false): number {
-  const { maxConnectLine = 0, maxControlLine, allowedAlgorithms = [] } = options;
+  const { maxConnectLine, maxControlLine, allowedAlgorithms } = options;
   if (maxConnectLine > 0) return maxConnectLine;
   const isLong =
     hasHook ||

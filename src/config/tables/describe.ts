@@ -57,7 +57,7 @@ function describe(schema: AnySchema): readonly OptionDescription[] {
     name: snakeCase(member),
     aliases: row.aliases,
     kind: row.kind.label,
-    fallback: row.hidesFallback === true ? "" : showFallback(row.fallback, row.kind.label),
+    fallback: showFallback(row.fallback, row.kind.label),
     reload: row.reload,
     doc: row.doc,
     unsupported: row.unsupported ?? false,

@@ -34,8 +34,6 @@ export interface Kind<T> extends Labelled {
 }
 
 interface Described {
-  /** The server ignores `fallback`, so the documentation shows no default. */
-  readonly hidesFallback?: boolean;
   readonly aliases: readonly string[];
   readonly reload: ReloadClass;
   /** For `docs/config.md`. With "Only Frond" in it, type errors use plain words instead of Go's. */
@@ -76,6 +74,23 @@ type SnakeCase<S extends string> = S extends `${infer Head}${infer Tail}`
 export type Rows<B, C extends keyof B = never> = {
   readonly [K in Exclude<keyof B & string, C> as SnakeCase<K>]: Row<B[K], B>;
 };
+
+/** Rows whose defaults are in a separate object. */
+export type BareRows<B, C extends keyof B = never> = {
+  readonly [K in Exclude<keyof B & string, C> as SnakeCase<K>]: Omit<Row<B[K], B>, "fallback">;
+};
+
+/** Gives each row its member of `defaults`. */
+export function withDefaults<B, C extends keyof B = never>(
+  defaults: Omit<B, C>,
+  rows: BareRows<B, C>,
+): Rows<B, C> {
+  const entries = Object.entries<object>(rows).map(([name, row]) => [
+    name,
+    { ...row, fallback: Reflect.get(defaults, camelCase(name)) as unknown },
+  ]);
+  return Object.fromEntries(entries) as Rows<B, C>;
+}
 
 interface Common<B> {
   /** The block's name in the documentation. */

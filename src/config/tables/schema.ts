@@ -274,13 +274,13 @@ export const OPTIONS = defineSchema<Options, "httpHost" | "pinsNoAccount" | "lis
       "no_system",
       "no_sys_acc",
     ),
-    allowed_algorithms: row<readonly string[] | undefined>(
+    allowed_algorithms: row(
       algorithms,
       [],
       "hot",
       "The algorithms that keys and JWTs may use: `ed25519`, `ed25519-nkey`, `ML-DSA-44`, `ML-DSA-65` or `ML-DSA-87`. By default, all.",
     ),
-    max_connect_line: row<number | undefined>(
+    max_connect_line: row(
       connectLine,
       0,
       "hot",

@@ -78,3 +78,6 @@ export interface RemoteSpec {
    */
   credentials(nonce: string): Partial<Credentials>;
 }
+
+/** The JSON member in which a spool sends a reading's time, unless `time_key` names another. */
+export const DEFAULT_TIME_KEY = "time";

@@ -115,7 +115,7 @@ export class Attempt {
 
   /** A fleet's device may wait for a busy hub. Other remotes close at a timeout, as nats-server does. */
   get isPatient(): boolean {
-    return Boolean(this.options.fleet) && this.options.hasInfoTimeout !== true;
+    return this.options.fleet !== null && this.options.firstInfoTimeout === null;
   }
 
   /** It counts as failed until the hub answers after all. */
@@ -340,8 +340,8 @@ export class Attempt {
       requestIsolation: options.requestIsolation,
       compression: options.compression.mode,
       rttThresholds: options.compression.rttThresholds,
-      firstInfoTimeout: options.firstInfoTimeout,
-      adaptsInfoTimeout: options.hasInfoTimeout !== true,
+      firstInfoTimeout: options.firstInfoTimeout ?? this.#host.platform.firstInfoTimeout,
+      adaptsInfoTimeout: options.firstInfoTimeout === null,
       tlsTimeout: options.tls?.timeout ?? 0,
       maxPending: options.maxPending,
       pendingPolicy: options.pendingPolicy,

@@ -67,13 +67,7 @@ export class Dialling {
     this.#timer = new Timer(() => this.#dial(), { clock: host.platform.clock });
     this.addresses = new Addresses({
       random: () => host.platform.random(),
-      delays: () => {
-        const { hasReconnectMax, reconnectMax } = remote.options;
-        return {
-          reconnect: this.#reconnect,
-          limit: hasReconnectMax === true ? reconnectMax : null,
-        };
-      },
+      delays: () => ({ reconnect: this.#reconnect, limit: remote.options.reconnectMax }),
     });
   }
 

@@ -20,7 +20,7 @@ import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
 import { date } from "../clock.ts";
 import type { Connection } from "../connection.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
-import type { Upgrade } from "../platform.ts";
+import type { LeafPlatform, Upgrade } from "../platform.ts";
 import { dialsWithTls } from "./remote-tls.ts";
 
 /** The upgrade times out this much before the wait for INFO, so that the log names the upgrade. */
@@ -35,6 +35,7 @@ const PROXY_TLS_MISMATCH =
 const CLOSED_AFTER_TLS = "closed by the hub after the TLS handshake";
 
 export interface HandshakeHost {
+  readonly platform: Pick<LeafPlatform, "firstInfoTimeout">;
   log(level: LogLevel, label: string, text: string): void;
   tlsEstablished(link: Link, tls: TlsState): void;
   transportFailed(link: Link, reason: ClosedState): void;
@@ -169,8 +170,7 @@ export class Handshake {
   /** Resolves with null if the upgrade failed. */
   async #startWebSocket(link: Link): Promise<Wire | null> {
     const { options, url, line } = this.#attempt;
-    const { firstInfoTimeout, hasInfoTimeout } = options;
-    const timeout = hasInfoTimeout === true ? firstInfoTimeout : line.stepTime(firstInfoTimeout);
+    const timeout = options.firstInfoTimeout ?? line.stepTime(this.#host.platform.firstInfoTimeout);
     try {
       const wire = await this.#upgrade.webSocket({
         host: joinHostPort(url.host, url.port),

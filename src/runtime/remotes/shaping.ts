@@ -24,7 +24,6 @@ export function shapeIncoming({ engine, options }: ShapingServer, link: Link): v
   engine.protocols.leaf.shape(link, {
     urgent: namedSubjects(own?.urgent ?? all.urgent, name),
     linger: own?.linger ?? all.linger,
-    hasLinger: typeof own?.linger === "number" || all.hasLinger === true,
     maxBandwidth: own?.maxBandwidth ?? all.maxBandwidth,
   });
 }

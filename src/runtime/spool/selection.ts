@@ -38,7 +38,7 @@ export class Selection {
     this.#denied = patterns(policy.withCopies(denyExports));
     this.#allowed = allowExports && patterns(allowExports);
     this.#takesRequests = options.requests;
-    this.#acknowledges = options.acknowledge === true;
+    this.#acknowledges = options.acknowledge;
     this.#hasPrefix = Boolean(options.prefix);
     this.#prefix = new Prefix(withName(options.prefix ?? "", name) ?? "");
     const sources = (list: readonly string[]): Uint8Array[] =>

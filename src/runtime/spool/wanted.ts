@@ -10,6 +10,7 @@ import {
   spoolDirectory,
   type SpoolOptions,
 } from "../../config/index.ts";
+import { SPOOL_DEFAULTS } from "../../config/remote-defaults.ts";
 import { DEFAULT_SPOOL_DIRECTORY } from "../../config/spool-options.ts";
 import { type GivenId, type Latin1, type Link, type Message, withName } from "../../core/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
@@ -80,21 +81,7 @@ export interface SpoolsOptions extends Pick<
 }
 
 /** The spool of a site's uplink that has none. It takes only the messages of other spools. */
-const IMPLICIT_SPOOL: SpoolOptions = {
-  subjects: [],
-  store: "file",
-  dir: null,
-  maxBytes: 2 ** 30,
-  maxMsgs: 0,
-  maxAge: 0,
-  discard: "auto",
-  sync: "auto",
-  rate: 0,
-  noInterest: "keep",
-  requests: false,
-  confirm: "auto",
-  latest: [],
-};
+const IMPLICIT_SPOOL: SpoolOptions = SPOOL_DEFAULTS;
 
 const IMPLICIT_IN_MEMORY: SpoolOptions = { ...IMPLICIT_SPOOL, store: "memory", maxBytes: 2 ** 26 };
 

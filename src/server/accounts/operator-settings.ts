@@ -41,7 +41,7 @@ export function operatorSettings(
   running: readonly string[] = [],
 ): OperatorSettings | null {
   // A reload must judge by the new list before it is in force.
-  const allowedAlgorithms = { value: options.allowedAlgorithms ?? [] };
+  const allowedAlgorithms = { value: options.allowedAlgorithms };
   const crypto = Object.create(platform, { allowedAlgorithms }) as Crypto;
   checkKeys(options, crypto);
   const operators = options.operator.map((jwt) => {

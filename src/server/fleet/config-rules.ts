@@ -88,7 +88,7 @@ export function optionsFault(running: Managed, next: Managed, key: string): stri
   const place = spoolPlace(running.remote, running.options);
   if (place !== undefined && place !== spoolPlace(remote, options))
     return "a change may not remove the spool, or alter its store or dir";
-  if (remote.fleet?.configKeys?.includes(key) !== true)
+  if (remote.fleet?.configKeys.includes(key) !== true)
     return "config_keys must keep the key that signs the change: remove it with a change that the new key signs";
   if (remote.disabled || remote.urls.length === 0)
     return "the remote must have a URL, and must not be disabled";

@@ -134,7 +134,7 @@ export class FleetDevice {
       );
     this.#isServing = true;
     this.#config = config;
-    const { maxBytes, requestsOnly = false } = options;
+    const { maxBytes, requestsOnly } = options;
     const subjects = options.subjects
       .flatMap((one) => withName(one, this.name) ?? [])
       .map(utf8ToLatin1);

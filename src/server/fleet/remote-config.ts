@@ -160,7 +160,7 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
   #read(payload: Uint8Array): Change {
     const isSigned = (key: string, nonce: string, signature: string): boolean =>
       signatureFault(this.#server.crypto, key, signature, { nonce, kind: "client" }) === null;
-    return readChange(payload, this.#owner.options.configKeys ?? [], isSigned);
+    return readChange(payload, this.#owner.options.configKeys, isSigned);
   }
 
   #readNewer(payload: Uint8Array): Change {

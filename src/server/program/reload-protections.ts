@@ -78,7 +78,7 @@ function furtherPorts({ mqtt }: Options): Protection[] {
   return (mqtt?.listeners ?? []).map(({ port }, i) => ({
     name: `authentication of MQTT clients at port ${port}`,
     holds: (options, table) =>
-      options.mqtt?.listeners?.[i]?.allowAnonymous !== true ||
+      options.mqtt?.listeners[i]?.allowAnonymous !== true ||
       authenticates(table.of("MQTT", false, i + 1)),
     paths: [["mqtt", "authorization"], ["mqtt", "listeners", i, "tls", "verify"], ...USER_PATHS],
   }));

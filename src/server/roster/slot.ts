@@ -67,7 +67,7 @@ export class RosterSlot extends FeatureSlot {
     super();
     this.#server = server;
     this.roster = new Roster({
-      maxBytes: () => server.options.leafnodes.maxRosterSize ?? 0,
+      maxBytes: () => server.options.leafnodes.maxRosterSize,
       now,
       date: (at) => Math.floor(date(at)),
       changed: (entry) => this.#persistence?.changed(entry),

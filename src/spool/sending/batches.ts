@@ -76,7 +76,7 @@ interface Plan {
 /** A batch may be repeated, so its messages must keep their IDs. */
 export function wantsBatches({ spool, hub }: SendBuffer): boolean {
   const { keepsHeaders, isSite } = hub.link;
-  return spool.settings.batch === true && !spool.isStopping && keepsHeaders && !isSite;
+  return spool.settings.batch && !spool.isStopping && keepsHeaders && !isSite;
 }
 
 export class Batches {

@@ -1,5 +1,5 @@
 /** HOT PATH. Copies a record, and adds a time to its headers or its payload. */
-import { latin1, latin1Bytes, putLineEnd } from "../../core/index.ts";
+import { DEFAULT_TIME_KEY, latin1, latin1Bytes, putLineEnd } from "../../core/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
 import { hasAt } from "../hub/publish-ack.ts";
 import { hasValidHeader, SpoolRecord, STATUS_LINE } from "../record.ts";
@@ -21,7 +21,6 @@ const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\
 const STAMPED = /^([\dT:-]{19}\.\d{6}Z)"(,"time_uncertain":true)?/;
 const STAMPED_BYTES = 50;
 const GENERATED_ID = /\nNats-Msg-Id: [\dA-Za-z]{10}\d+(?:-\d+)?\r/;
-export const DEFAULT_TIME_KEY = "time";
 /** The two lengths in a record's control line grow by less than this. */
 const LENGTHS_ROOM = 16;
 

@@ -5,7 +5,7 @@ import { OUTSIDE, type SpoolRecord } from "../record.ts";
 import type { SpoolSettings } from "../types.ts";
 import { HubTimeWait } from "./hub-time-wait.ts";
 import type { PublishClock } from "./publish-clock.ts";
-import { DEFAULT_TIME_KEY, TimeWriter } from "./time-writer.ts";
+import { TimeWriter } from "./time-writer.ts";
 
 interface Owner {
   readonly settings: SpoolSettings;
@@ -46,7 +46,7 @@ export class Timestamps {
     if (stored.wasServed(OUTSIDE)) return stored;
     const { settings } = this.#spool;
     const mode = settings.timestamp === "json" ? "json" : "header";
-    const { timeKey = DEFAULT_TIME_KEY } = settings;
+    const { timeKey } = settings;
     if (timeKey !== this.#writer.key) this.#writer = new TimeWriter(timeKey);
     const time = this.clock.timeOf(stored);
     return this.#writer.write(stored, mode, time, this.clock.isUncertain(stored.seq, time));

@@ -57,7 +57,7 @@ async function shortContacts(site: Site, options: SiteOptions): Promise<void> {
   const { line, random, remote } = site;
   // Three handshakes fit, with the pause between attempts. Lost packets can delay each without limit.
   const handshake = 8 * options.roundTrip + (8 * 6000) / options.up;
-  const contact = options.loss ? HOUR : 20 * SECOND + remote.options.linger + 3 * handshake;
+  const contact = options.loss ? HOUR : 20 * SECOND + (remote.options.linger ?? 0) + 3 * handshake;
   for (let left = 3; left > 0; left--) {
     await site.warmUp();
     line.isOn = false;
@@ -86,7 +86,8 @@ async function breakLine(site: Site, isKnownSlow: boolean): Promise<void> {
     const { length } = line.dials;
     line.forget();
     site.publish(1, "t.a");
-    const linger = site.remote.options.linger + (site.remote.options.maxBandwidth ? 5 * MINUTE : 0);
+    const linger =
+      (site.remote.options.linger ?? 0) + (site.remote.options.maxBandwidth ? 5 * MINUTE : 0);
     const limit = linger + (isKnownSlow ? 90 : 45) * SECOND;
     await site.timeUntil("a redial", () => line.dials.length > length, limit);
   }

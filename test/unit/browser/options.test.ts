@@ -17,6 +17,8 @@ test("a remote means the same as in Node, apart from the documented defaults", (
     {
       url,
       reconnectMax: 5,
+      firstInfoTimeout: "3s",
+      linger: 0,
       spool: {
         ...spool,
         maxAge: "1h",
@@ -29,7 +31,7 @@ test("a remote means the same as in Node, apart from the documented defaults", (
     },
   ] as const;
   for (const input of inputs) {
-    const differences = { compression: "off", firstInfoTimeout: 10_000 };
+    const differences = { compression: "off" };
     const remote = {
       ...input,
       ...differences,
@@ -38,8 +40,6 @@ test("a remote means the same as in Node, apart from the documented defaults", (
     const { options } = optionsFromObject({ leafnodes: { remotes: [remote] } });
     deepEqual(new BrowserRemoteReader().remote(input), {
       ...options.leafnodes.remotes[0],
-      hasInfoTimeout: false,
-      hasReconnectMax: "reconnectMax" in input,
       secrets: {},
     });
   }

@@ -47,7 +47,14 @@ function pathsOf({ storeDir, logFile, resolver, leafnodes }: Options) {
   const { credentials, spool, fleet } = leafnodes.remotes[0] ?? {};
   const spools = [spool, ...leafnodes.spools].map((one) => one && spoolDirectory(one, storeDir));
   const accounts = resolver?.type === "full" ? resolver.dir : null;
-  return [storeDir, logFile, accounts, credentials, ...spools, queueDirectory(fleet, storeDir)];
+  return [
+    storeDir,
+    logFile,
+    accounts,
+    credentials,
+    ...spools,
+    queueDirectory(fleet ?? null, storeDir),
+  ];
 }
 
 const remote = (more: string) => `leafnodes { remotes [{ url: "nats://127.0.0.1", ${more} }] }\n`;

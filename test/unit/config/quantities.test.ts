@@ -8,6 +8,17 @@ const config = (line: string): string => `leafnodes { remotes: [{ url: "nats://h
 const remote = (line: string) => load(config(line)).options.leafnodes.remotes[0];
 const spool = (line: string) => remote(`spool { subjects: a, ${line} }`)?.spool;
 
+test("an option whose default follows the line is null unless it is set, and 0 is a setting", () => {
+  const times = (line: string) => {
+    const { linger, reconnectMax, firstInfoTimeout } = remote(line) ?? {};
+    return [linger, reconnectMax, firstInfoTimeout];
+  };
+  assert.deepEqual(times(""), [null, null, null]);
+  assert.deepEqual(times('linger: 0, reconnect_max: 0s, first_info_timeout: "1s"'), [0, 0, 1000]);
+  // nats-server reads a timeout of 0 as its default.
+  assert.deepEqual(times('first_info_timeout: "0s"'), [null, null, null]);
+});
+
 test("durations are read with and without quotes", () => {
   const day = 86_400_000;
   const cases = {

@@ -23,6 +23,10 @@ const DEFAULTS: SpoolSettings = {
   confirm: "auto",
   urgent: [],
   latest: [],
+  keepDelivered: 0,
+  batch: false,
+  timestamp: "off",
+  timeKey: "time",
 };
 
 export const numbers = (from: number, to: number): string[] =>

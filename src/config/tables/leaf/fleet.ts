@@ -59,17 +59,13 @@ const FLEET = defineSchema<FleetOptions>({
       64 * 2 ** 20,
       "While the waiting commands and results have this size, further commands stay at the hub. 0 means no limit.",
     ),
-    strip_prefix: row<boolean | undefined>(
+    strip_prefix: row(
       flag,
       false,
       "Delivers `commands.NAME.lamp.set` to local programs as `lamp.set`.",
     ),
-    requests_only: row<boolean | undefined>(
-      flag,
-      false,
-      "Discards and counts commands that are not requests.",
-    ),
-    config_keys: row<readonly string[] | undefined>(
+    requests_only: row(flag, false, "Discards and counts commands that are not requests."),
+    config_keys: row(
       configKeys,
       [],
       "The public keys that may replace the file with this option, by a signed `frond.config` request. Only `frond-server` supports it.",

@@ -193,7 +193,7 @@ const minVersion: Kind<string> = {
   },
 };
 
-export const LEAFNODES = defineSchema<LeafNodesOptions, "hasLinger">({
+export const LEAFNODES = defineSchema<LeafNodesOptions>({
   name: "leafnodes",
   computed: {},
   directives: { listen: listenDirective() },

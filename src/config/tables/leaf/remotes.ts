@@ -24,10 +24,11 @@ import {
   defineSchema,
   readBlock,
   snakeCase,
+  withDefaults,
 } from "../rows.ts";
-import { GLOBAL_ACCOUNT } from "../authorization.ts";
 import { TLS, tlsBlock, tlsRow } from "../tls.ts";
 import { parseServerUrl } from "../server-url.ts";
+import { FIRST_INFO_TIMEOUT, REMOTE_DEFAULTS } from "../../remote-defaults.ts";
 import { remoteIdentity, remoteName, spoolExportFault } from "../../remote-options.ts";
 import { spool } from "../spool.ts";
 import { serverUrls } from "../url-list.ts";
@@ -231,10 +232,7 @@ function readLogin(draft: Draft<LeafRemoteOptions>, node: ConfigNode, reading: R
     draft.urls = draft.urls.map((url) => withLogin(url, login));
 }
 
-export const REMOTE = defineSchema<
-  LeafRemoteOptions,
-  "secrets" | "hasInfoTimeout" | "hasReconnectMax" | "hasLinger"
->({
+export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
   name: "leafnodes.remotes",
   computed: {},
   directives: {
@@ -248,7 +246,7 @@ export const REMOTE = defineSchema<
       "The password, or a function that returns it before each connection attempt.",
     ),
   },
-  rows: {
+  rows: withDefaults<LeafRemoteOptions, "secrets">(REMOTE_DEFAULTS, {
     urls: {
       aliases: ["url"],
       kind: serverUrls(
@@ -256,28 +254,24 @@ export const REMOTE = defineSchema<
         DEFAULT_LEAF_PORT,
         "Expected remote leafnode url to be an array or string",
       ),
-      fallback: [],
       reload: "hot",
       doc: "The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order.",
     },
     account: {
       aliases: ["local"],
       kind: text,
-      fallback: GLOBAL_ACCOUNT,
       reload: "hot",
       doc: "The local account that the link binds to.",
     },
     credentials: {
       aliases: ["creds"],
       kind: credentials,
-      fallback: null,
       reload: "hot",
       doc: "The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that returns the file's text or path.",
     },
     nkey: {
       aliases: ["seed"],
       kind: seed,
-      fallback: null,
       reload: "hot",
       doc: "The seed of a user nkey. Excludes `credentials`.",
     },
@@ -285,141 +279,120 @@ export const REMOTE = defineSchema<
     hub: {
       aliases: [],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Act as the hub of this link, although this server opens the connection.",
     },
     deny_imports: {
       aliases: ["deny_import"],
       kind: subjectList,
-      fallback: [],
       reload: "hot",
       doc: "Subjects that this server does not receive over the link.",
     },
     deny_exports: {
       aliases: ["deny_export"],
       kind: subjectList,
-      fallback: [],
       reload: "hot",
       doc: "Subjects that this server does not send over the link.",
     },
     allow_imports: {
       aliases: ["allow_import"],
       kind: subjectList,
-      fallback: null,
       reload: "hot",
       doc: "If set, this server receives only these subjects over the link. Only Frond.",
     },
     allow_exports: {
       aliases: ["allow_export"],
       kind: subjectList,
-      fallback: null,
       reload: "hot",
       doc: "If set, this server sends only these subjects over the link. Only Frond.",
     },
     no_randomize: {
       aliases: ["dont_randomize"],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Try the URLs in the order listed.",
     },
     ws_compression: {
       aliases: ["ws_compress", "websocket_compress", "websocket_compression"],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Offer per-message compression on WebSocket links.",
     },
     ws_no_masking: {
       aliases: ["websocket_no_masking"],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Ask the remote to accept unmasked WebSocket frames.",
     },
     jetstream_cluster_migrate: {
       aliases: ["js_cluster_migrate"],
       kind: clusterMigrate,
-      fallback: null,
       reload: "hot",
       doc: "Has no effect: only JetStream clusters use it.",
     },
     isolate_leafnode_interest: {
       aliases: ["isolate"],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Do not forward other leaf nodes' subscriptions and messages to this remote.",
     },
     request_isolation: {
       aliases: [],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Ask the remote not to forward other leaf nodes' subscriptions and messages to this server.",
     },
     compression: {
       aliases: [],
       kind: compression,
-      fallback: { mode: "s2_auto", rttThresholds: [] },
       reload: "hot",
       doc: "Compression of this link. A reload that changes it reconnects the link.",
     },
     first_info_timeout: {
       aliases: [],
       kind: duration("first_info_timeout"),
-      fallback: 1000,
       reload: "hot",
-      doc: "Timeout for the remote's first INFO. If it is not set, a slow line gets more time.",
+      doc: `Timeout for the remote's first INFO. If it is not set, the timeout is ${FIRST_INFO_TIMEOUT / 1000} s, and a slow line gets more time.`,
     },
     dial_timeout: {
       aliases: [],
       kind: duration("dial_timeout"),
-      fallback: null,
       reload: "hot",
       doc: "Timeout for connecting. Defaults to the value in `leafnodes`.",
     },
     disabled: {
       aliases: [],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Do not connect to this remote.",
     },
     proxy: {
       aliases: [],
       kind: block(PROXY),
-      fallback: null,
       reload: "hot",
       doc: "An HTTP proxy for this remote, with any kind of URL.",
     },
     token_as_user: {
       aliases: [],
       kind: flag,
-      fallback: null,
       reload: "hot",
       doc: "`true` also sends a token as the user name, which a `nats-server` hub logs if it refuses the login. `false` never does. If it is not set, only a Frond hub gets both. Only Frond.",
     },
     ignore_discovered_servers: {
       aliases: [],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "Use only the configured URLs, and ignore those that the remote advertises.",
     },
     required: {
       aliases: [],
       kind: flag,
-      fallback: false,
       reload: "hot",
       doc: "`/healthz?links=1` fails while this link is down. Only Frond.",
     },
     reconnect_max: {
       aliases: [],
-      kind: ownDuration("reconnect_max"),
-      fallback: 30_000,
-      hidesFallback: true,
+      kind: { ...ownDuration("reconnect_max"), keepsZero: true },
       reload: "hot",
       doc: "The maximum delay between connection attempts. The delay doubles up to this value. If it is not set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login. Only Frond.",
     },
@@ -427,53 +400,43 @@ export const REMOTE = defineSchema<
     max_pending: {
       aliases: [],
       kind: ownSize,
-      fallback: null,
       reload: "hot",
       doc: "Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond.",
     },
     pending_policy: {
       aliases: [],
       kind: pendingPolicy,
-      fallback: null,
       reload: "hot",
       doc: "What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.",
     },
     max_lag: {
       aliases: [],
       kind: ownDuration("max_lag"),
-      fallback: null,
       reload: "hot",
       doc: "The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond.",
     },
     spool: {
       aliases: [],
       kind: spool,
-      fallback: null,
       reload: "hot",
       doc: "Stores messages on some subjects until the remote has them, also while the link is down. Only Frond.",
     },
     fleet: {
       aliases: [],
       kind: fleet,
-      fallback: null,
       reload: "hot",
       doc: "Makes this server a device of a fleet: it takes its commands from the hub's JetStream, and reports its status there. Only Frond.",
     },
     filter: {
       aliases: [],
       kind: linkFilter,
-      fallback: null,
       reload: "hot",
       doc: "A function that keeps, drops or changes each message on the link. Not available in configuration files.",
     },
-  },
+  }),
   finish(draft, node, reading) {
     const urls = lastNamed(node, ["url", "urls"]);
     if (node.path !== null && urls === node) reading.error(node, "a remote needs a URL");
-    const isGiven = (name: string): boolean =>
-      lastNamed(node, [name, name.replaceAll("_", "")]) !== node;
-    if (isGiven("first_info_timeout")) draft.hasInfoTimeout = true;
-    if (isGiven("reconnect_max")) draft.hasReconnectMax = true;
     const urlFault = node.path === null ? null : programUrlFault(draft.urls);
     if (urlFault !== null) reading.error(urls, urlFault);
     if (node.path !== null && reading.errors.length === 0) readLogin(draft, node, reading);

@@ -8,7 +8,7 @@ import type { Rows } from "../rows.ts";
 const HOT = { aliases: [], reload: "hot" } as const;
 
 /** `peer` names the other end in the descriptions. */
-export const shapingRows = (peer: string): Rows<Shaping, "hasLinger"> => ({
+export const shapingRows = (peer: string): Rows<Shaping> => ({
   urgent: {
     ...HOT,
     kind: subjectList,
@@ -19,8 +19,6 @@ export const shapingRows = (peer: string): Rows<Shaping, "hasLinger"> => ({
     ...HOT,
     kind: delay,
     fallback: NO_SHAPING.linger,
-    hidesFallback: true,
-    also: (draft) => void (draft.hasLinger = true),
     doc: `How long messages for ${peer} are collected, to be compressed together. If it is not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond.`,
   },
   max_bandwidth: {

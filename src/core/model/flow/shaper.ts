@@ -12,18 +12,19 @@ import { withMqttCopies } from "../../subject/mqtt-subjects.ts";
 export interface Shaping {
   /** The subjects whose messages overtake all others. */
   readonly urgent: readonly string[];
-  /** How long other messages are collected before they are sent. 0 sends them at once. */
-  readonly linger: Millis;
-  /** Set if `linger` was given. Otherwise the readings of a busy spool linger briefly. */
-  readonly hasLinger?: boolean;
+  /**
+   * How long other messages are collected before they are sent. 0 sends them at once. If it is null,
+   * only the readings of a busy spool linger, and briefly.
+   */
+  readonly linger: Millis | null;
   /** Bytes per second after compression. 0 means no limit. */
   readonly maxBandwidth: number;
 }
 
-export const NO_SHAPING: Shaping = { urgent: [], linger: 0, maxBandwidth: 0 };
+export const NO_SHAPING: Shaping = { urgent: [], linger: null, maxBandwidth: 0 };
 
 export const hasShaping = ({ urgent, linger, maxBandwidth }: Shaping): boolean =>
-  urgent.length > 0 || linger > 0 || maxBandwidth > 0;
+  urgent.length > 0 || (linger ?? 0) > 0 || maxBandwidth > 0;
 
 /** The MQTT copies of an urgent subject are urgent too, since they reach QoS 1 subscribers. */
 export class UrgentSubjects {

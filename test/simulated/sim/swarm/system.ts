@@ -212,7 +212,7 @@ function permissions(random: Random): Permissions {
 export function drawShaping(random: Random): Shaping {
   return {
     urgent: random.chance(0.6) ? [random.pick(PATTERNS)] : [],
-    linger: random.pick([0, 5, 200]),
+    linger: random.pick([null, 5, 200]),
     maxBandwidth: random.pick([0, 0, 200_000, 2_000_000]),
   };
 }

@@ -84,7 +84,7 @@ export class LinkShaper implements Shaper {
   }
 
   get linger(): Millis {
-    return this.options.linger;
+    return this.options.linger ?? 0;
   }
 
   get urgentQueue(): Outbox {
