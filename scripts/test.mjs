@@ -94,8 +94,9 @@ const alone = files.filter((file) => ALONE.test(file));
 const whole = files.filter((file) => mode === "slow" && isSlowFile(file));
 const rest = files.filter((file) => !alone.includes(file) && !whole.includes(file));
 // A test that measures the heap collects all garbage, which takes long in a shared process.
+// A file's top-level `beforeEach` would run before the tests of the other files too.
 const sharing = rest.filter(
-  (file) => SHARING.test(file) && !/\/heap\.ts"|--expose-gc/.test(sourceOf(file)),
+  (file) => SHARING.test(file) && !/\/heap\.ts"|--expose-gc|^beforeEach\(/m.test(sourceOf(file)),
 );
 const selection = mode === "slow" ? "slow" : mode === "all" || mode === "named" ? "all" : "quick";
 const codes = await Promise.all([
