@@ -9,7 +9,7 @@
 import { messageOf, type Millis } from "../core/index.ts";
 import { now } from "../runtime/clock.ts";
 import { ServerSpoolHost } from "../runtime/spool/host.ts";
-import type { LinkSpool } from "../runtime/spool/link-spool.ts";
+import type { AttachedSpool } from "../runtime/spool/attached-spool.ts";
 import type { LockedDisk, SpoolServer, SpoolSlot } from "../runtime/spool/slot.ts";
 import { assign, copyOldest, readFolders, type SpoolOwner, SpoolQueue } from "../spool/index.ts";
 import { isItemFault, SetupError, StorageError } from "../storage/index.ts";
@@ -129,12 +129,12 @@ export class TabStore {
     return now() - this.#startedAt < STARTING_TIME;
   }
 
-  get #spools(): LinkSpool[] {
+  get #spools(): AttachedSpool[] {
     const all = this.#stopped.signal.aborted ? [] : (this.#node.spools.service?.active ?? []);
     return all.filter(({ wanted }) => wanted.directory === this.#directory);
   }
 
-  #mayTake(target: LinkSpool): boolean {
+  #mayTake(target: AttachedSpool): boolean {
     return this.#spools.includes(target) && (this.#isStarting || target.link !== null);
   }
 
@@ -177,7 +177,7 @@ export class TabStore {
   }
 
   /** An original is removed when its copy is stored or delivered, so a crash can only duplicate it. */
-  async #move(source: SpoolQueue, target: LinkSpool): Promise<void> {
+  async #move(source: SpoolQueue, target: AttachedSpool): Promise<void> {
     const { spool } = target;
     const { log } = spool.queue;
     while (source.count > 0 && this.#mayTake(target)) {

@@ -1,12 +1,12 @@
 /** Delays the PONG to a publisher until the messages before its PING are committed to the spools. */
 import { isOpen, type Link } from "../../core/index.ts";
-import type { LinkSpool } from "./link-spool.ts";
+import type { AttachedSpool } from "./attached-spool.ts";
 
 /** A peer that sends more PINGs gets their PONGs together with the last one that is listed. */
 const MAX_LISTED = 64;
 
 /** The last sequence that a link has written to each spool. */
-export type Writes = readonly (readonly [LinkSpool, number])[];
+export type Writes = readonly (readonly [AttachedSpool, number])[];
 
 interface Held {
   writes: Writes;

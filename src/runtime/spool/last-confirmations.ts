@@ -2,7 +2,7 @@
 import type { Millis } from "../../core/index.ts";
 import { now } from "../clock.ts";
 import { Timer } from "../timer.ts";
-import type { LinkSpool } from "./link-spool.ts";
+import type { AttachedSpool } from "./attached-spool.ts";
 
 /** A dead line delays the stop by less than a second, even if the timer is late. */
 const MAX_WAIT: Millis = 900;
@@ -13,7 +13,7 @@ const POLL_INTERVAL: Millis = 5;
  * A spool in memory has no next start, so it sends until its link closes.
  */
 export function lastConfirmations(
-  spools: readonly LinkSpool[],
+  spools: readonly AttachedSpool[],
   maxWait = MAX_WAIT,
 ): Promise<void> | null {
   const onDisk = spools.filter(({ path }) => path !== "");

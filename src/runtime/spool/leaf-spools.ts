@@ -8,7 +8,7 @@ import { deviceFolderName, SharedLimit, type SpoolOwner } from "../../spool/inde
 import { StorageError } from "../../storage/index.ts";
 import type { DeviceSpools } from "./folders/site.ts";
 import { authenticatedName, explicitEntries } from "./leaf-entries.ts";
-import type { LinkSpool } from "./link-spool.ts";
+import type { AttachedSpool } from "./attached-spool.ts";
 import type { SpoolServer } from "./slot.ts";
 import type { SpoolStore } from "./store.ts";
 import { deviceSpool, Templates } from "./templates.ts";
@@ -25,8 +25,8 @@ interface Group {
 export interface LeafSpoolsHost {
   readonly server: SpoolServer;
   readonly store: SpoolStore;
-  activate(linked: LinkSpool, wanted: WantedSpool): void;
-  deactivate(linked: LinkSpool): void;
+  activate(linked: AttachedSpool, wanted: WantedSpool): void;
+  deactivate(linked: AttachedSpool): void;
   /** Looks for the link's spool again. */
   retry(link: Link): void;
 }
@@ -42,7 +42,7 @@ export class LeafSpools {
   readonly #server: SpoolServer;
   #templates = new Templates([], "");
   #groups = new Map<WantedSpool | null, Group>();
-  readonly #active = new Map<string, LinkSpool>();
+  readonly #active = new Map<string, AttachedSpool>();
   /** The keys of the spools that are being closed. A device's folder must not be opened twice. */
   readonly #closing = new Set<string>();
   readonly #delayed = new Set<Link>();
@@ -70,7 +70,7 @@ export class LeafSpools {
   }
 
   /** `opened` are the spools that were not active before. */
-  configured(opened: readonly LinkSpool[]): void {
+  configured(opened: readonly AttachedSpool[]): void {
     for (const { limit } of this.#groups.values()) limit?.enforce();
     const queues = opened.flatMap(({ wanted, spool }) => (wanted.template ? spool.queue : []));
     if (queues.length === 0) return;
@@ -79,7 +79,7 @@ export class LeafSpools {
     this.#server.log("notice", "", `Opened the spools of ${queues.length} devices: ${content}`);
   }
 
-  add(linked: LinkSpool): void {
+  add(linked: AttachedSpool): void {
     const { template, owner } = linked.wanted;
     const group = this.#groups.get(template);
     if (group !== undefined) group.count++;
@@ -88,7 +88,7 @@ export class LeafSpools {
   }
 
   /** The spool takes no messages, and is about to be closed. */
-  remove(linked: LinkSpool): void {
+  remove(linked: AttachedSpool): void {
     const { template, owner } = linked.wanted;
     const key = keyOf(owner);
     this.#closing.add(key);
@@ -111,7 +111,7 @@ export class LeafSpools {
   }
 
   /** The spool of an incoming link. A template makes it if the device has none yet. */
-  find(link: Link): LinkSpool | null {
+  find(link: Link): AttachedSpool | null {
     // It would take the spool from the device's real link.
     if (link.leaf?.isCheck === true) return null;
     const account = link.account.name;
@@ -154,7 +154,7 @@ export class LeafSpools {
   }
 
   /** What a failed deletion has left would return at the next start, so it must stay visible. */
-  #reopen(wanted: WantedSpool): LinkSpool | undefined {
+  #reopen(wanted: WantedSpool): AttachedSpool | undefined {
     this.#server.drive(() => {
       try {
         this.#host.activate(this.#host.store.create(wanted), wanted);
@@ -194,7 +194,7 @@ export class LeafSpools {
     return new Templates(configured, this.#server.engine.options.systemAccount);
   }
 
-  #create(template: WantedSpool, link: Link, name: string): LinkSpool | null {
+  #create(template: WantedSpool, link: Link, name: string): AttachedSpool | null {
     const refuse = (why: string): null => {
       this.#server.log("warn", link.label, `The leaf node gets no spool: ${why}`);
       return null;

@@ -5,7 +5,7 @@
 import { type Link, type Millis, type Timer } from "../../core/index.ts";
 import { CommitPongs } from "./held-pongs.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import type { LinkSpool } from "./link-spool.ts";
+import type { AttachedSpool } from "./attached-spool.ts";
 
 /** One timer serves all spools with messages. Each tick checks this many of each kind, in turn. */
 const UPKEEP_INTERVAL: Millis = 500;
@@ -17,14 +17,14 @@ const MIN_CLOCK_JUMP: Millis = 1000;
 export class SpoolScheduler {
   readonly #host: ServerSpoolHost;
   readonly #hasRequests: () => boolean;
-  readonly #due = new Set<LinkSpool>();
+  readonly #due = new Set<AttachedSpool>();
   /** The spools with writes that were not committed at their last run. */
-  readonly #uncommitted = new Set<LinkSpool>();
+  readonly #uncommitted = new Set<AttachedSpool>();
   /**
    * The spools with waiting or kept messages, in the order of their next upkeep. Those of remotes also watch their
    * link at each tick, so they must not wait for thousands of devices.
    */
-  readonly #waiting = { remote: new Set<LinkSpool>(), leaf: new Set<LinkSpool>() };
+  readonly #waiting = { remote: new Set<AttachedSpool>(), leaf: new Set<AttachedSpool>() };
   readonly #pongs = new CommitPongs((link) => this.#host.fail(link));
   readonly #timer: Timer;
   #isTicking = false;
@@ -40,13 +40,13 @@ export class SpoolScheduler {
     host.port.beforeFlush(this.#runDue);
   }
 
-  wake(linked: LinkSpool): void {
+  wake(linked: AttachedSpool): void {
     if (!linked.isActive) return;
     this.#due.add(linked);
     this.#host.port.requestFlush();
   }
 
-  remove(linked: LinkSpool): void {
+  remove(linked: AttachedSpool): void {
     const { remote, leaf } = this.#waiting;
     for (const set of [this.#due, this.#uncommitted, remote, leaf]) set.delete(linked);
     if (remote.size + leaf.size > 0) return;
@@ -67,7 +67,7 @@ export class SpoolScheduler {
     this.#pongs.release();
   };
 
-  #run(linked: LinkSpool): void {
+  #run(linked: AttachedSpool): void {
     const { spool } = linked;
     const { queue } = spool;
     linked.run();
@@ -103,9 +103,9 @@ export class SpoolScheduler {
     this.#checkNext(leaf);
   }
 
-  #checkNext(waiting: Set<LinkSpool>): void {
+  #checkNext(waiting: Set<AttachedSpool>): void {
     for (let left = Math.min(waiting.size, SPOOLS_PER_TICK); left > 0; left--) {
-      const linked = waiting.values().next().value as LinkSpool;
+      const linked = waiting.values().next().value as AttachedSpool;
       waiting.delete(linked);
       waiting.add(linked);
       linked.spool.upkeep();

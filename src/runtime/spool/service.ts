@@ -7,7 +7,7 @@ import { withIdentity } from "./identity.ts";
 import { isOfSpoolBelow } from "./inbox.ts";
 import { lastConfirmations } from "./last-confirmations.ts";
 import type { LeafSpools } from "./leaf-spools.ts";
-import { labelOf, LinkSpool, settingsOf } from "./link-spool.ts";
+import { labelOf, AttachedSpool, settingsOf } from "./attached-spool.ts";
 import { SpoolScheduler } from "./scheduler.ts";
 import type { OpenDisk, SpoolExtras, SpoolServer } from "./slot.ts";
 import { type OpenSpool, type Plan, SpoolStore } from "./store.ts";
@@ -21,7 +21,7 @@ const MAX_CONFIRMATION_WAIT: Millis = 10_000;
 
 export class SpoolService {
   /** The spools that take messages. */
-  active: LinkSpool[] = [];
+  active: AttachedSpool[] = [];
   /** Null on a platform that accepts no leaf nodes. */
   readonly leaves: LeafSpools | null;
   readonly #server: SpoolServer;
@@ -29,10 +29,10 @@ export class SpoolService {
   readonly #store: SpoolStore;
   readonly #scheduler: SpoolScheduler;
   /** The active spools of remotes, by identity. */
-  readonly #ofRemotes = new Map<string | undefined, LinkSpool>();
+  readonly #ofRemotes = new Map<string | undefined, AttachedSpool>();
   /** Several links can belong to a spool. It sends to one, and turns to another when that closes. */
-  readonly #spoolOf = new Map<Link, LinkSpool>();
-  readonly #standby = new Map<LinkSpool, Set<Link>>();
+  readonly #spoolOf = new Map<Link, AttachedSpool>();
+  readonly #standby = new Map<AttachedSpool, Set<Link>>();
   #configured: readonly WantedSpool[] = [];
 
   /** `failed` is called whenever a folder cannot be opened. */
@@ -74,7 +74,7 @@ export class SpoolService {
   }
 
   /** Finds or opens the spools. Call `commit` in the same turn, so that no login comes between. */
-  plan(configured: readonly WantedSpool[], standIns: readonly LinkSpool[] = []): Plan {
+  plan(configured: readonly WantedSpool[], standIns: readonly AttachedSpool[] = []): Plan {
     return this.#store.plan(configured, this.leaves?.devices(configured) ?? null, standIns);
   }
 
@@ -106,7 +106,7 @@ export class SpoolService {
   }
 
   /** Applies the configuration again without these stand-ins, so that the plan opens their folders as a start does. */
-  async #replace(standIns: readonly LinkSpool[]): Promise<void> {
+  async #replace(standIns: readonly AttachedSpool[]): Promise<void> {
     const configured = this.#configured;
     let isCommitted = false;
     try {
@@ -159,7 +159,7 @@ export class SpoolService {
   }
 
   /** The spools, each with the current ID of its remote. */
-  views(): readonly LinkSpool[] {
+  views(): readonly AttachedSpool[] {
     for (const [identity, linked] of this.#ofRemotes) {
       const remote = this.#server.remotes.all.find((one) => one.identity === identity);
       linked.remoteId = remote?.id ?? null;
@@ -167,7 +167,7 @@ export class SpoolService {
     return this.active;
   }
 
-  ofRemote(identity: string): LinkSpool | undefined {
+  ofRemote(identity: string): AttachedSpool | undefined {
     return this.#ofRemotes.get(identity);
   }
 
@@ -238,7 +238,7 @@ export class SpoolService {
     // Limits apply from `commit` on, so that a refused reload discards nothing.
     const unlimited = { ...settingsOf(wanted), maxBytes: 0, maxMsgs: 0, latest: [] };
     const spool = new Spool(host, { disk, folder, label: labelOf(wanted) }, unlimited, notify);
-    const linked: LinkSpool = new LinkSpool(this.#server, host, spool, path, wanted);
+    const linked: AttachedSpool = new AttachedSpool(this.#server, host, spool, path, wanted);
     spool.discards.listener = (discard) => events.discarded(discard, named());
     host.wake = () => this.#scheduler.wake(linked);
     return linked;
@@ -252,14 +252,14 @@ export class SpoolService {
     return null;
   }
 
-  #activate(linked: LinkSpool, wanted: WantedSpool): void {
+  #activate(linked: AttachedSpool, wanted: WantedSpool): void {
     linked.configure(wanted);
     this.active.push(linked);
     if (wanted.remote === null) this.leaves?.add(linked);
     else this.#ofRemotes.set(wanted.remote.identity, linked);
   }
 
-  #deactivate(linked: LinkSpool): void {
+  #deactivate(linked: AttachedSpool): void {
     const { remote } = linked.wanted;
     linked.detach();
     this.#scheduler.remove(linked);
@@ -284,17 +284,17 @@ export class SpoolService {
     }
   }
 
-  #standBy(linked: LinkSpool, link: Link): void {
+  #standBy(linked: AttachedSpool, link: Link): void {
     this.#standby.set(linked, (this.#standby.get(linked) ?? new Set<Link>()).add(link));
   }
 
-  #find(link: Link): LinkSpool | null {
+  #find(link: Link): AttachedSpool | null {
     if (link.leaf?.solicited === false) return this.leaves?.find(link) ?? null;
     return this.#ofRemotes.get(this.#server.remotes.of(link)?.identity) ?? null;
   }
 }
 
-const eventSpool = ({ remoteId, account, peer }: LinkSpool): EventSpool => ({
+const eventSpool = ({ remoteId, account, peer }: AttachedSpool): EventSpool => ({
   remoteId,
   account,
   peer,

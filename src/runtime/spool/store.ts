@@ -25,7 +25,7 @@ import {
 import { IN_MEMORY, planFolders } from "./folders/plan.ts";
 import type { DeviceSpools, FolderReader, Leave, Open, OpenFolder } from "./folders/site.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import { labelOf, type LinkSpool } from "./link-spool.ts";
+import { labelOf, type AttachedSpool } from "./attached-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
 import { hasDefaultDirectory, type WantedSpool } from "./wanted.ts";
 
@@ -36,7 +36,7 @@ const OWNER_RETRY: Millis = 1000;
 
 /** An open spool. Without a disk, it is in memory. */
 interface Entry {
-  readonly linked: LinkSpool;
+  readonly linked: AttachedSpool;
   disk: LockedDisk | null;
   readonly folder: string;
   /** The folder could not be opened. It stays as it is, and the spool runs on a stand-in. */
@@ -61,13 +61,13 @@ interface Unread {
   readonly fault: Error;
 }
 
-export type Plan = ReadonlyMap<WantedSpool, LinkSpool>;
+export type Plan = ReadonlyMap<WantedSpool, AttachedSpool>;
 export type OpenSpool = (
   wanted: WantedSpool,
   disk: Disk,
   folder: string,
   path: string,
-) => LinkSpool;
+) => AttachedSpool;
 
 export class SpoolStore {
   readonly #server: SpoolServer;
@@ -76,8 +76,8 @@ export class SpoolStore {
   readonly #openSpool: OpenSpool;
   readonly #failed: () => void;
   readonly #disks = new Map<string, LockedDisk>();
-  readonly #entries = new Map<LinkSpool, Entry>();
-  readonly #openPaths = new Map<string, LinkSpool>();
+  readonly #entries = new Map<AttachedSpool, Entry>();
+  readonly #openPaths = new Map<string, AttachedSpool>();
   /** Why a directory could not be locked. Its member of `#disks` is a stand-in. */
   readonly #lockFaults = new WeakMap<LockedDisk, Error>();
   /** By path, the directories that the last plan could not list, and the folders whose owner it could not read. */
@@ -103,7 +103,7 @@ export class SpoolStore {
   }
 
   /** The spools that are open or being closed, whether they take messages or not. */
-  get spools(): Iterable<LinkSpool> {
+  get spools(): Iterable<AttachedSpool> {
     return this.#entries.keys();
   }
 
@@ -120,12 +120,12 @@ export class SpoolStore {
   }
 
   /** How many messages a spool has, and where, for the log. */
-  contentOf(linked: LinkSpool): string {
+  contentOf(linked: AttachedSpool): string {
     return contentOf(this.#entries.get(linked) as Entry);
   }
 
   /** Whether a spool runs without its folder, which could not be opened. */
-  hasFailed(linked: LinkSpool): boolean {
+  hasFailed(linked: AttachedSpool): boolean {
     return this.#entries.get(linked)?.hasFailed === true;
   }
 
@@ -146,7 +146,7 @@ export class SpoolStore {
   }
 
   /** The stand-ins that may end, and whose folders can be read now. It changes no file. */
-  replaceable(): LinkSpool[] {
+  replaceable(): AttachedSpool[] {
     const canTakeOver = ({ linked: { spool }, disk, folder }: Entry): boolean => {
       if (disk === null || !this.#canRead(disk, folder)) return false;
       let mayJoin = false;
@@ -170,7 +170,7 @@ export class SpoolStore {
   plan(
     configured: readonly WantedSpool[],
     devices: DeviceSpools | null,
-    standIns: readonly LinkSpool[],
+    standIns: readonly AttachedSpool[],
   ): Plan {
     const entries = standIns.map((linked) => this.#entries.get(linked) as Entry);
     for (const linked of standIns) this.#forget(linked);
@@ -184,7 +184,7 @@ export class SpoolStore {
         replaced: standIns.map(({ wanted }) => wanted.owner),
         sharesSpools: this.#server.sharesSpools === true,
       });
-      const plan = new Map<WantedSpool, LinkSpool>();
+      const plan = new Map<WantedSpool, AttachedSpool>();
       for (const action of actions) {
         if (action.kind === "refuse") throw new Error(action.reason);
         if (action.kind === "keep") plan.set(action.wanted, action.open.linked);
@@ -199,7 +199,7 @@ export class SpoolStore {
   }
 
   /** Opens the spool of a device at its first login. Throws a `StorageError` that is no item fault. */
-  create(wanted: WantedSpool): LinkSpool {
+  create(wanted: WantedSpool): AttachedSpool {
     const folder = deviceFolderName(wanted.owner);
     const disk = this.#disks.get(this.#normal(wanted.directory));
     if (disk === undefined) return this.#open(wanted, null, IN_MEMORY);
@@ -211,7 +211,7 @@ export class SpoolStore {
   }
 
   /** Closes a spool that takes no messages, and deletes its folder. Rejects if that fails. */
-  async delete(linked: LinkSpool): Promise<void> {
+  async delete(linked: AttachedSpool): Promise<void> {
     const entry = this.#entries.get(linked) as Entry;
     await entry.written;
     await this.#await(linked.path, (done) => linked.spool.close(done));
@@ -291,7 +291,7 @@ export class SpoolStore {
     };
   }
 
-  #openFolders(): (OpenFolder & { linked: LinkSpool })[] {
+  #openFolders(): (OpenFolder & { linked: AttachedSpool })[] {
     const directories = new Map([...this.#disks].map(([directory, disk]) => [disk, directory]));
     return [...this.#entries.values()].map(({ linked, disk, folder, hasFailed }) => ({
       linked,
@@ -304,7 +304,7 @@ export class SpoolStore {
     }));
   }
 
-  #openPlanned({ wanted, directory, entry, found, mustWork }: Open): LinkSpool {
+  #openPlanned({ wanted, directory, entry, found, mustWork }: Open): AttachedSpool {
     const linked = this.#open(wanted, this.#disks.get(directory) ?? null, entry);
     if (this.hasFailed(linked)) {
       if (mustWork) throw new Error(`${linked.path}: ${linked.state.error}`);
@@ -403,9 +403,13 @@ export class SpoolStore {
   }
 
   /** After an item fault, the spool opens empty on a stand-in, as if its disk were read-only. */
-  #open(wanted: WantedSpool, disk: LockedDisk | null, { folder, owner }: FolderEntry): LinkSpool {
+  #open(
+    wanted: WantedSpool,
+    disk: LockedDisk | null,
+    { folder, owner }: FolderEntry,
+  ): AttachedSpool {
     const path = disk?.describe(folder) ?? "";
-    let linked: LinkSpool;
+    let linked: AttachedSpool;
     let hasFailed = false;
     try {
       const unread = disk && (this.#unread.get(path) ?? this.#unread.get(disk.describe("")));
@@ -491,7 +495,7 @@ export class SpoolStore {
     this.#forget(linked);
   }
 
-  #forget(linked: LinkSpool): void {
+  #forget(linked: AttachedSpool): void {
     this.#entries.delete(linked);
     if (this.#openPaths.get(linked.path) === linked) this.#openPaths.delete(linked.path);
   }

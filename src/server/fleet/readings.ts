@@ -1,6 +1,6 @@
 /** Shows a device's spool to its audits. */
 import type { Readings } from "../../fleet/audit/audits.ts";
-import type { LinkSpool } from "../../runtime/spool/link-spool.ts";
+import type { AttachedSpool } from "../../runtime/spool/attached-spool.ts";
 import { StorageError } from "../../storage/index.ts";
 
 const pairsOf = (numbers: readonly number[]): [number, number][] =>
@@ -9,7 +9,7 @@ const pairsOf = (numbers: readonly number[]): [number, number][] =>
     numbers[2 * at + 1] ?? 0,
   ]);
 
-export function readingsOf({ spool }: LinkSpool): Readings {
+export function readingsOf({ spool }: AttachedSpool): Readings {
   const { queue } = spool;
   return {
     lastSeq: queue.log.lastSeq,

@@ -16,7 +16,7 @@ import {
   withSerial,
 } from "../../fleet/contract/change.ts";
 import type { Device } from "../../fleet/device/device.ts";
-import type { LinkSpool } from "../../runtime/spool/link-spool.ts";
+import type { AttachedSpool } from "../../runtime/spool/attached-spool.ts";
 import { ConfigFolder } from "./config-folder.ts";
 import { querySystem } from "../../platform/system-query.ts";
 import type { FrondServer } from "../server.ts";
@@ -143,7 +143,7 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     }
   }
 
-  get #spool(): LinkSpool | undefined {
+  get #spool(): AttachedSpool | undefined {
     return this.#server.spools.service?.ofRemote(this.#owner.remote.identity);
   }
 

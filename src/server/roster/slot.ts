@@ -15,7 +15,7 @@ import { isOnline } from "../../monitoring/index.ts";
 import { inBackground } from "../../runtime/background-errors.ts";
 import { date, now } from "../../runtime/clock.ts";
 import { type FeatureService, FeatureSlot } from "../../runtime/feature-slot.ts";
-import type { LinkSpool } from "../../runtime/spool/link-spool.ts";
+import type { AttachedSpool } from "../../runtime/spool/attached-spool.ts";
 import type { SpoolSlot } from "../../runtime/spool/slot.ts";
 import type { System } from "../system/system.ts";
 import { entriesNamed, type RosterEntry } from "./entry.ts";
@@ -44,7 +44,7 @@ export type Forgotten = {
 interface Targets {
   readonly devices: readonly RosterEntry[];
   /** The template's spools of a login that no listed device has. */
-  readonly spools: readonly LinkSpool[];
+  readonly spools: readonly AttachedSpool[];
   /** Missing cluster members. */
   readonly members: readonly string[];
 }

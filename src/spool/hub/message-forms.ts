@@ -5,8 +5,8 @@
  */
 import { goQuote, type Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
-import type { Refusal } from "../sending/policy.ts";
-import type { HubContext } from "./hub-link.ts";
+import type { Refusal } from "../policy.ts";
+import type { HubContext } from "./connection.ts";
 import { MessageIds, setBounded } from "./message-ids.ts";
 import { PayloadLimit } from "./payload-limit.ts";
 import type { StreamFacts } from "./stream-api.ts";

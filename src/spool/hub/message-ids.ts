@@ -4,7 +4,7 @@
  * and so on. A restart begins again without a suffix, and so still meets the one that was stored.
  */
 import type { SpoolRecord } from "../record.ts";
-import type { Refusal } from "../sending/policy.ts";
+import type { Refusal } from "../policy.ts";
 
 const MAX_MESSAGES = 65_536;
 /** Sequence 0 also answers a message that is still being stored, so a new ID needs two of them. */

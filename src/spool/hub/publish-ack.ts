@@ -1,7 +1,7 @@
 /** HOT PATH. Tells a stream's acknowledgement or refusal from the answer of a plain subscriber. */
 import { json, latin1Bytes, printable, quoteText } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
-import type { Answer } from "../sending/policy.ts";
+import type { Answer } from "../policy.ts";
 import { API_ERROR } from "./requests.ts";
 
 const PUB_ACK = json.struct("PubAck", {

@@ -5,7 +5,7 @@
  */
 import { type Assurance, json, type Millis } from "../../core/index.ts";
 import type { Budget } from "./budget.ts";
-import type { HubLink } from "./hub-link.ts";
+import type { Connection } from "./connection.ts";
 
 /** What a request or an answer costs beside its subject and body: its packet, and an inbox. */
 const PACKET_BYTES = 200;
@@ -27,13 +27,13 @@ interface Timeout {
 const MAX_LISTENERS = 256;
 
 export class Requests {
-  readonly #link: HubLink;
+  readonly #link: Connection;
   readonly #budget: Budget;
   readonly #timeouts = new Set<Timeout>();
   readonly #listeners = new Map<number, (text: string) => void>();
   #lastId = 0;
 
-  constructor(link: HubLink, budget: Budget) {
+  constructor(link: Connection, budget: Budget) {
     this.#link = link;
     this.#budget = budget;
   }

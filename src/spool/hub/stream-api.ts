@@ -8,7 +8,7 @@ import {
   type Millis,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import type { HubContext } from "./hub-link.ts";
+import type { HubContext } from "./connection.ts";
 import { API_ERROR } from "./requests.ts";
 
 const ANSWER_WAIT: Millis = 1000;

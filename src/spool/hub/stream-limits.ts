@@ -1,7 +1,7 @@
 /** The `max_msg_size` of the hub's streams, and when to ask whether each has been raised. */
 import { collide, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { backoff } from "../backoff.ts";
-import type { HubContext } from "./hub-link.ts";
+import type { HubContext } from "./connection.ts";
 import type { StreamFacts } from "./stream-api.ts";
 
 const MAX_LIMITS = 64;

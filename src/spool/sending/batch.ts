@@ -1,6 +1,6 @@
 /** HOT PATH. One fast batch, and how much of it the stream has acknowledged. Places count from 1. */
 import type { Millis } from "../../core/index.ts";
-import type { BatchPlace } from "./peer.ts";
+import type { BatchPlace } from "../peer.ts";
 
 export class Batch implements BatchPlace {
   readonly id: number;

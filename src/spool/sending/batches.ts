@@ -19,8 +19,8 @@ import { BatchSubjects, subjectOf } from "./batch-subjects.ts";
 import { BatchWaits, WAIT_PART } from "./batch-waits.ts";
 import type { FlightQueue } from "./flights.ts";
 import { type Lane, MAX_FAILURES } from "./lane.ts";
-import { type BatchPlace, BY_ACK, type Peer } from "./peer.ts";
-import type { Refusal } from "./policy.ts";
+import { type BatchPlace, BY_ACK, type LaneOutput } from "../peer.ts";
+import type { Refusal } from "../policy.ts";
 import type { SendBuffer } from "./send-buffer.ts";
 
 /** Fewer messages do not repay the round trip of a probe. */
@@ -90,7 +90,7 @@ export class Batches {
   readonly #lane: Lane;
   readonly #queue: SpoolQueue;
   readonly #flights: FlightQueue;
-  readonly #peer: Peer;
+  readonly #output: LaneOutput;
   readonly #filter = new BatchFilter();
   readonly #subjects = new BatchSubjects();
   readonly #record = new SpoolRecord();
@@ -115,7 +115,7 @@ export class Batches {
     this.#lane = buffer.lane;
     this.#queue = buffer.spool.queue;
     this.#flights = buffer.flights.inTurn;
-    this.#peer = buffer.peer;
+    this.#output = buffer.output;
     this.#waits = new BatchWaits(buffer.hub);
     this.#startedAt = buffer.hub.now;
   }
@@ -150,7 +150,7 @@ export class Batches {
     const hub = this.#hub;
     const { seq } = record;
     if (this.#phase === "stopped" || !hub.isForStream) return null;
-    const key = this.#peer.interestKey;
+    const key = this.#output.interestKey;
     const role = this.#roleOf(record, key);
     if (role === "unrelated") return null;
     const isEligible = role === "member" && hub.keepsId(record);
@@ -186,15 +186,15 @@ export class Batches {
   /** The message that `add` took is in flight. */
   sent(): void {
     const batch = this.#batch as Batch;
-    const peer = this.#peer;
-    if (batch.duePosition === Infinity && batch.expectsAnswer) batch.duePosition = peer.position;
+    const output = this.#output;
+    if (batch.duePosition === Infinity && batch.expectsAnswer) batch.duePosition = output.position;
     if (!batch.isClosed && this.#rate === 0) return;
     const { now } = this.#hub;
     if (batch.isClosed) batch.end(now);
-    else if (peer.written <= batch.start || now < batch.flushedAt + FLOW_TIME) return;
+    else if (output.written <= batch.start || now < batch.flushedAt + FLOW_TIME) return;
     // A long `linger` would otherwise keep the rest until the stream has forgotten the batch.
     batch.flushedAt = now;
-    peer.askToConfirm(true);
+    output.askToConfirm(true);
   }
 
   /** Ends a batch that will get no further answer. Returns when to call again. */
@@ -269,7 +269,7 @@ export class Batches {
     const buffer = this.#buffer;
     if (!buffer.isQueued(record) || buffer.spool.index.latest.match(record)) return "unrelated";
     if (record.seq <= buffer.cursor.lastReleased || buffer.cursor.limitsRoom) return "single";
-    const fits = record.size <= this.#peer.pace * MAX_MESSAGE_TIME;
+    const fits = record.size <= this.#output.pace * MAX_MESSAGE_TIME;
     return fits && isPlain(record) ? "member" : "alone";
   }
 
@@ -295,9 +295,9 @@ export class Batches {
   }
 
   #roleAhead(record: SpoolRecord): Role {
-    if (!this.#hub.isWanted(record, this.#peer) || this.#hub.decide(record) !== BY_ACK)
+    if (!this.#hub.isWanted(record, this.#output) || this.#hub.decide(record) !== BY_ACK)
       return "unrelated";
-    const key = this.#peer.interestKey;
+    const key = this.#output.interestKey;
     const role = this.#roleOf(record, key);
     return role === "member" && !this.#mayJoin(record, key) ? "alone" : role;
   }
@@ -354,7 +354,7 @@ export class Batches {
     }
     if (role !== "alone") return role !== "single";
     // The stream may forget a batch while more bytes than this cross the line.
-    if (plan.gap + record.size > this.#peer.pace * MAX_MESSAGE_TIME) return false;
+    if (plan.gap + record.size > this.#output.pace * MAX_MESSAGE_TIME) return false;
     if (!this.#subjects.planAlone(record, unconfirmed)) {
       this.#obstacle = subjectOf(record);
       return false;
@@ -375,7 +375,7 @@ export class Batches {
       seq,
       1,
       seq,
-      this.#peer.position,
+      this.#output.position,
       this.#hub.now,
     ));
     batch.count = 1;
@@ -405,7 +405,7 @@ export class Batches {
     const flow = this.#bestFlow;
     if (flow < 2) return null;
     const { now } = this.#hub;
-    return (this.#flights.batch = new Batch(--this.#lastId, flow, seq, this.#peer.position, now));
+    return (this.#flights.batch = new Batch(--this.#lastId, flow, seq, this.#output.position, now));
   }
 
   get #bestFlow(): number {
@@ -413,7 +413,7 @@ export class Batches {
     const size = this.#queue.bytes / Math.max(1, this.#queue.count);
     const age = Math.max(FLOW_TIME, this.#hub.now - this.#startedAt);
     const ofStream = Math.max(FIRST_FLOW, (this.confirmed * FLOW_TIME) / age);
-    const ofLine = (this.#peer.pace * FLOW_TIME) / size;
+    const ofLine = (this.#output.pace * FLOW_TIME) / size;
     const ofWindow = window.size / (2 * window.batchShare * weightOf(size));
     return Math.floor(Math.min(MAX_FLOW, ofStream, ofLine, ofWindow, this.#rate || Infinity));
   }
@@ -423,7 +423,7 @@ export class Batches {
     if (count <= 0) return;
     batch.first = this.#flights.confirmBatch(batch.first, count) + 1;
     batch.acknowledged += count;
-    batch.duePosition = batch.expectsAnswer ? this.#peer.position : Infinity;
+    batch.duePosition = batch.expectsAnswer ? this.#output.position : Infinity;
     this.confirmed += count;
     if (batch.acknowledged >= MIN_BACKLOG) this.#lane.batchFailuresLeft = MAX_FAILURES;
   }

@@ -5,7 +5,7 @@
  */
 import type { Latin1, Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
-import { POLICIES, type Refusal } from "./policy.ts";
+import { POLICIES, type Refusal } from "../policy.ts";
 
 /** The memory for holds of each kind. Further refused messages are sent again when a hold ends. */
 const MAX_BYTES = 1024 * 1024;

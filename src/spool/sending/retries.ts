@@ -14,7 +14,7 @@ import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
-import { POLICIES } from "./policy.ts";
+import { POLICIES } from "../policy.ts";
 import {
   DELAY_PER_BYTE,
   dueAt,

@@ -6,7 +6,7 @@ import type { StreamRoom } from "../hub/stream-room.ts";
 import type { SpoolQueue } from "../queue.ts";
 import type { Cause } from "./holds.ts";
 import type { Lane } from "./lane.ts";
-import { POLICIES } from "./policy.ts";
+import { POLICIES } from "../policy.ts";
 import { SilenceWatch } from "./silence-watch.ts";
 
 export const MIN_DELAY: Millis = 500;

@@ -22,8 +22,8 @@ import { Cursor } from "./cursor.ts";
 import { ACKNOWLEDGED, FAILED, type FlightQueue, Flights, NO_ROW } from "./flights.ts";
 import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
-import { BY_ACK, BY_BATCH, BY_PONG, type Peer, UNDECIDED, type Verdict } from "./peer.ts";
-import { type Answer, POLICIES, type Refusal } from "./policy.ts";
+import { BY_ACK, BY_BATCH, BY_PONG, type LaneOutput, UNDECIDED, type Verdict } from "../peer.ts";
+import { type Answer, POLICIES, type Refusal } from "../policy.ts";
 import { RetrySchedules } from "./retry-schedules.ts";
 import { Skipped } from "./skipped.ts";
 
@@ -52,7 +52,7 @@ export class SendBuffer {
   readonly spool: SenderOwner;
   readonly lane: Lane;
   readonly hub: Hub;
-  readonly peer: Peer;
+  readonly output: LaneOutput;
   readonly cursor = new Cursor();
   readonly skipped: Skipped;
   readonly flights: Flights;
@@ -64,12 +64,12 @@ export class SendBuffer {
   #blocked = { seq: 0, obstacle: "", report: "" };
   readonly #startedAt: Millis;
 
-  constructor(spool: SenderOwner, lane: Lane, hub: Hub, peer: Peer) {
+  constructor(spool: SenderOwner, lane: Lane, hub: Hub, output: LaneOutput) {
     this.spool = spool;
     this.lane = lane;
     this.hub = hub;
-    this.peer = peer;
-    this.skipped = new Skipped(spool, peer, (one) => (this.isOurs(one) ? this.judge(one) : null));
+    this.output = output;
+    this.skipped = new Skipped(spool, output, (one) => (this.isOurs(one) ? this.judge(one) : null));
     this.flights = new Flights(spool);
     this.schedules = new RetrySchedules(lane, hub, spool.queue);
     this.#startedAt = hub.now;
@@ -97,7 +97,7 @@ export class SendBuffer {
   }
 
   judge(record: SpoolRecord): Verdict {
-    return this.hub.judge(record, this.peer, this.lane.isUrgent);
+    return this.hub.judge(record, this.output, this.lane.isUrgent);
   }
 
   #holdOf(seq: number): Hold | undefined {
@@ -212,7 +212,7 @@ export class SendBuffer {
 
   /** Removes what the peer has confirmed, and holds what has timed out. Returns when the next timeout is due. */
   settle(now: Millis): Millis {
-    const { peer } = this;
+    const { output } = this;
     const { link } = this.hub;
     let next = Infinity;
     for (const queue of this.flights.queues) {
@@ -223,7 +223,7 @@ export class SendBuffer {
         this.#timeOut(queue);
         this.#complete(queue);
       }
-      next = Math.min(next, queue.schedule(queue.first !== first, peer, link, now));
+      next = Math.min(next, queue.schedule(queue.first !== first, output, link, now));
     }
     return next;
   }
@@ -233,7 +233,7 @@ export class SendBuffer {
     const { batch } = this.flights.inTurn;
     if (batch?.isOpen !== true) return;
     batch.end(this.hub.now);
-    this.peer.askToConfirm(true);
+    this.output.askToConfirm(true);
   }
 
   /** Queues the unconfirmed messages of a failed batch again. */
@@ -271,7 +271,7 @@ export class SendBuffer {
 
   /** Takes the rows that need nothing more off the front of a queue. */
   #complete(queue: FlightQueue): void {
-    const confirmed = this.peer.passedOn;
+    const confirmed = this.output.passedOn;
     let [from, to, byStream, byHub] = [0, -1, 0, 0];
     for (let row = queue.first; row !== NO_ROW; row = queue.first) {
       if (queue.state(row) === UNDECIDED && queue.isPonged(row, confirmed))
@@ -342,7 +342,7 @@ export class SendBuffer {
   /** Completes what is confirmed, and tells the lane what the next link must send again. */
   #end(queue: FlightQueue): void {
     const { lane, hub } = this;
-    const confirmed = this.peer.passedOn;
+    const confirmed = this.output.passedOn;
     let crossing = 0;
     for (let row = queue.first; row !== NO_ROW; row = queue.after(row)) {
       const [seq, state, removal] = [queue.seq(row), queue.state(row), queue.removal(row)];

@@ -6,7 +6,7 @@ import type { Millis } from "../../core/index.ts";
 import { backoff } from "../backoff.ts";
 import type { Finding } from "../hub/stream-api.ts";
 import type { Hold } from "./holds.ts";
-import { POLICIES } from "./policy.ts";
+import { POLICIES } from "../policy.ts";
 
 /** Without such a sign, the first retry waits this long after the last answer. */
 const FIRST_RETRY: Millis = 10_000;

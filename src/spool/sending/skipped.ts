@@ -5,7 +5,7 @@
 import { hasWildcard, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Named } from "./holds.ts";
-import type { Peer, Verdict } from "./peer.ts";
+import type { LaneOutput, Verdict } from "../peer.ts";
 import type { SenderOwner } from "./send-buffer.ts";
 
 const MAX_STEPS = 4096;
@@ -23,7 +23,7 @@ interface Range {
 
 export class Skipped {
   readonly #spool: SenderOwner;
-  readonly #peer: Peer;
+  readonly #output: LaneOutput;
   /** The verdict on a message, or null if it is another lane's. */
   readonly #judge: (record: SpoolRecord) => Verdict | null;
   readonly #record = new SpoolRecord();
@@ -36,9 +36,13 @@ export class Skipped {
   readonly #unwanted: Range[] = [];
   readonly #unneeded: Range[] = [];
 
-  constructor(spool: SenderOwner, peer: Peer, judge: (record: SpoolRecord) => Verdict | null) {
+  constructor(
+    spool: SenderOwner,
+    output: LaneOutput,
+    judge: (record: SpoolRecord) => Verdict | null,
+  ) {
     this.#spool = spool;
-    this.#peer = peer;
+    this.#output = output;
     this.#judge = judge;
   }
 
@@ -64,7 +68,7 @@ export class Skipped {
     if (known === undefined && !fits) this.#firstUnlisted = Math.min(this.#firstUnlisted, seq);
     else if (known === undefined || seq < known) this.#first.set(subject, seq);
     // A subscription may be on its way, so the message waits for the peer's next answer.
-    if (verdict === "unneeded") extend(this.#unneeded, seq, this.#peer.asked + 1, 0);
+    if (verdict === "unneeded") extend(this.#unneeded, seq, this.#output.asked + 1, 0);
     if (verdict === "unwanted" && typeof wait === "number")
       extend(this.#unwanted, seq, now + wait, wait / EXPIRY_PARTS);
   }
@@ -102,7 +106,7 @@ export class Skipped {
   /** Removes the messages that are due. Returns when to call again. */
   run(now: Millis): Millis {
     const hasMore =
-      this.#remove(this.#unneeded, this.#peer.answered, "unneeded") ||
+      this.#remove(this.#unneeded, this.#output.answered, "unneeded") ||
       this.#remove(this.#unwanted, now, "unwanted");
     const deadline = this.#unwanted[0]?.due ?? Infinity;
     return hasMore ? now : deadline > now ? deadline : Infinity;

@@ -1,6 +1,6 @@
 /** HOT PATH. What `timestamp` adds to the sending of a spool. A spool without the option has none of it. */
 import type { Millis } from "../../core/index.ts";
-import type { HubLink } from "../hub/hub-link.ts";
+import type { Connection } from "../hub/connection.ts";
 import { OUTSIDE, type SpoolRecord } from "../record.ts";
 import type { SpoolSettings } from "../types.ts";
 import { HubTimeWait } from "./hub-time-wait.ts";
@@ -32,7 +32,7 @@ export class Timestamps {
   }
 
   /** Call it before the senders run. Returns when to call it again. */
-  update(now: Millis, link: HubLink | undefined): Millis {
+  update(now: Millis, link: Connection | undefined): Millis {
     this.clock.check();
     return this.wait.update(now, link?.answerTime ?? 0, this.needsHubTime);
   }

@@ -1,8 +1,8 @@
 /** A spool on virtual time and a simulated disk, with a scripted peer. */
 import { latin1, latin1Bytes, type Latin1 } from "../../../src/core/index.ts";
 import {
-  type HubLink,
-  type Peer,
+  type Connection,
+  type LaneOutput,
   Spool,
   type SpoolEvent,
   type SpoolRecord,
@@ -44,7 +44,7 @@ export function sentOf({ subject, bytes, payloadStart, headerLength, size }: Spo
 }
 
 /** A link to a Frond hub without JetStream, which answers no requests. */
-export class PlainLink implements HubLink {
+export class PlainLink implements Connection {
   isNatsServer = false;
   hasJetStream = false;
   isClustered = false;
@@ -91,7 +91,7 @@ export class PlainLink implements HubLink {
 }
 
 /** A hub without streams. Positions count messages, and `Harness.confirm` plays its PONG. */
-export class ScriptedPeer extends PlainLink implements Peer {
+export class ScriptedPeer extends PlainLink implements LaneOutput {
   readonly isReady = true;
   readonly obstacle = "";
   readonly sent: Sent[] = [];

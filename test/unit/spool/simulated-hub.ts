@@ -7,7 +7,7 @@ import { collide, isTextSubset, type Latin1, utf8Bytes } from "../../../src/core
 import type {
   BatchPlace,
   Hub,
-  Peer,
+  LaneOutput,
   Reply,
   SpoolRecord,
   Verdict,
@@ -221,7 +221,7 @@ export class SimulatedHub {
 }
 
 /** One connection. Positions count messages. */
-class Line extends PlainLink implements Peer {
+class Line extends PlainLink implements LaneOutput {
   readonly isReady = true;
   readonly obstacle = "";
   readonly hub: Hub;

@@ -6,11 +6,11 @@
  * pattern that no stream touches. Sending waits for the first lookups of a link. Otherwise messages
  * are sent as undecided: subscribers get them, and the spool keeps them until the result is known.
  */
-import { collide, isSubset, type Latin1, type Millis } from "../../core/index.ts";
-import { backoff } from "../backoff.ts";
-import { Patterns, type Subjected, subjectOf } from "../patterns.ts";
-import type { HubContext } from "./hub-link.ts";
-import type { Finding, StreamFacts } from "./stream-api.ts";
+import { collide, isSubset, type Latin1, type Millis } from "../../../core/index.ts";
+import { backoff } from "../../backoff.ts";
+import { Patterns, type Subjected, subjectOf } from "../../patterns.ts";
+import type { HubContext } from "../connection.ts";
+import type { Finding, StreamFacts } from "../stream-api.ts";
 
 /** `awaited`: sending waits for the result. `paused`: the API or the budget allows no lookup now. */
 type LookupState = "idle" | "awaited" | "running" | "paused";

@@ -1,5 +1,5 @@
 /** What a spool does with a message that was sent and not confirmed, for each kind of cause. */
-import type { Millis } from "../../core/index.ts";
+import type { Millis } from "../core/index.ts";
 
 interface Policy {
   /** `sent` holds only what was sent on the subject, and lets new messages go. */

@@ -23,7 +23,7 @@ import {
 import {
   backoff,
   hasAt,
-  type HubLink,
+  type Connection,
   numberAt,
   type Reply,
   type Spool,
@@ -59,7 +59,7 @@ export interface LearnedLimits {
   refusesRequests: boolean;
 }
 
-export interface LinkOwner {
+export interface ConnectionOwner {
   readonly server: SpoolServer;
   readonly host: ServerSpoolHost;
   readonly spool: Spool;
@@ -69,7 +69,7 @@ export interface LinkOwner {
 }
 
 /** Null if the link may receive no acknowledgements. */
-export function newInbox(leaf: LeafState, { server, host, spool }: LinkOwner): Inbox | null {
+export function newInbox(leaf: LeafState, { server, host, spool }: ConnectionOwner): Inbox | null {
   const hasRoom = server.engine.options.maxPayload >= MIN_PAYLOAD_FOR_ACKS;
   const { idPrefix } = spool.queue.history;
   return hasRoom ? Inbox.of(leaf, () => host.random(), host.now(), idPrefix) : null;
@@ -82,7 +82,7 @@ export function expectsAcks(leaf: LeafState, { settings, stored }: Spool): boole
   return leaf.peerHasJetStream || isClustered || !stored.all.isEmpty;
 }
 
-export class SpoolLink implements HubLink {
+export class SpoolConnection implements Connection {
   readonly engine: BaseEngine;
   readonly port: FeaturePort;
   readonly link: Link;
@@ -96,7 +96,7 @@ export class SpoolLink implements HubLink {
   /** The link's messages in both directions that are the spool's, and the size of the incoming ones. */
   ownMessages = 0;
   #ownBytesIn = 0;
-  readonly #owner: LinkOwner;
+  readonly #owner: ConnectionOwner;
   readonly #startedAt: Millis;
   readonly #wasOfSite: boolean;
   readonly #logged = new Set<string>();
@@ -110,7 +110,7 @@ export class SpoolLink implements HubLink {
   #receiveFilter: SubjectFilter | null = null;
 
   /** `announced` is the inbox that the link has announced before its other interest, if any. */
-  constructor(owner: LinkOwner, link: Link, announced: Inbox | null) {
+  constructor(owner: ConnectionOwner, link: Link, announced: Inbox | null) {
     this.#owner = owner;
     this.engine = owner.server.engine;
     this.#startedAt = this.engine.now;

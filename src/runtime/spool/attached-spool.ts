@@ -33,16 +33,16 @@ import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { hasSpoolReply, type Inbox, isOfSpoolBelow, withoutBatch } from "./inbox.ts";
-import { LinkPeer } from "./link-peer.ts";
+import { LaneWriter } from "./lane-writer.ts";
 import { Selection } from "./selection.ts";
 import type { SpoolServer } from "./slot.ts";
 import {
   expectsAcks,
   type LearnedLimits,
-  type LinkOwner,
+  type ConnectionOwner,
   newInbox,
-  SpoolLink,
-} from "./spool-link.ts";
+  SpoolConnection,
+} from "./spool-connection.ts";
 import { Transit } from "./transit.ts";
 import type { WantedSpool } from "./wanted.ts";
 
@@ -74,7 +74,7 @@ export function settingsOf(
   };
 }
 
-export class LinkSpool implements Relay, SpoolView, LinkOwner {
+export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
   readonly server: SpoolServer;
   readonly host: ServerSpoolHost;
   readonly spool: Spool;
@@ -98,7 +98,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #interest: Subscription[] = [];
   /** Stands for the link while it is down, in the rules for interest and echoes. */
   readonly #absentLink: Link;
-  #peer: SpoolLink | null = null;
+  #connection: SpoolConnection | null = null;
   #hasWarnedOfHub = false;
   /** The permissions from which `NO_COPIES_NOTE` was derived. */
   #notedFilter: unknown;
@@ -134,7 +134,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get link(): Link | null {
-    return this.#peer?.link ?? null;
+    return this.#connection?.link ?? null;
   }
 
   get isDurable(): boolean {
@@ -143,7 +143,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   /** The first PONG follows the hub's interest. */
   get isReady(): boolean {
-    return (this.#peer?.output.confirmed(false) ?? -1) >= 0;
+    return (this.#connection?.output.confirmed(false) ?? -1) >= 0;
   }
 
   get hasUrgent(): boolean {
@@ -161,7 +161,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   get state(): SpoolState {
     const { state } = this.spool;
     const isHolding = this.wanted.owner.implicit && this.path === "" && state.msgs > 0;
-    return { ...state, warning: this.#peer?.warning ?? (isHolding ? IN_MEMORY : "") };
+    return { ...state, warning: this.#connection?.warning ?? (isHolding ? IN_MEMORY : "") };
   }
 
   get label(): string {
@@ -181,16 +181,16 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get isSending(): boolean {
-    return this.#peer !== null && this.#peer.sending !== null;
+    return this.#connection !== null && this.#connection.sending !== null;
   }
 
   get sendingAge(): Millis {
-    const record = this.#peer?.sending ?? null;
+    const record = this.#connection?.sending ?? null;
     return record === null ? 0 : this.spool.queue.ageOf(record);
   }
 
   get sendsUrgent(): boolean {
-    return this.#peer?.sendsUrgent === true;
+    return this.#connection?.sendsUrgent === true;
   }
 
   get keepsDenied(): boolean {
@@ -280,25 +280,26 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.#transit?.hubInterest.linkUp();
     const announced = this.#first?.link === link ? this.#first.inbox : null;
     this.#first = null;
-    const shared = (this.#peer = new SpoolLink(this, link, announced));
+    const shared = (this.#connection = new SpoolConnection(this, link, announced));
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     absent.isolated = leaf.isolated;
     if (leaf.isolated && leaf.isSpoke && !leaf.isUplink)
       shared.log("warn", `takes no messages of other leaf nodes: with isolate, ${UNTRUSTED_HUB}`);
-    const peerOf = (isUrgent: boolean): LinkPeer => new LinkPeer(shared, this, policy, isUrgent);
-    this.spool.connect(shared, peerOf).configure(this.#subjects);
+    const outputOf = (isUrgent: boolean): LaneWriter =>
+      new LaneWriter(shared, this, policy, isUrgent);
+    this.spool.connect(shared, outputOf).configure(this.#subjects);
   }
 
   /** `reason` is given if the link has closed. */
   disconnect(reason?: ClosedState): void {
-    const peer = this.#peer;
-    if (peer === null) return;
-    peer.close(reason);
+    const connection = this.#connection;
+    if (connection === null) return;
+    connection.close(reason);
     this.spool.disconnect();
-    this.#peer = null;
+    this.#connection = null;
     this.wake();
-    peer.leaf.relay = null;
+    connection.leaf.relay = null;
     this.#announce();
   }
 
@@ -322,13 +323,13 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   run(): void {
     // The other end has got an uplink, which changes what confirms a message.
-    if (this.#peer?.hasBecomeSite === true) this.connect(this.#peer.link);
+    if (this.#connection?.hasBecomeSite === true) this.connect(this.#connection.link);
     this.#notePermissions();
     const { link } = this;
     if (link !== null && this.isReady) this.#transit?.hubInterest.save(link);
     if (link?.paced?.shaper === null && this.hasUrgent) this.server.remotes.of(link)?.shapeLink();
     this.#acknowledgements?.commit();
-    (this.#peer ?? this.spool).run();
+    (this.#connection ?? this.spool).run();
   }
 
   /** Whether `link`, or any link with null, may be told that its messages up to `seq` are safe. */
@@ -349,7 +350,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   /** Moves the messages of a stand-in here. The next flush of its publishers waits for the copies. */
-  takeOver(standIn: LinkSpool): void {
+  takeOver(standIn: AttachedSpool): void {
     const [{ spool }, { queue }] = [this, standIn.spool];
     for (let last = copyOldest(queue, spool); last > 0; last = copyOldest(queue, spool))
       queue.removeRange(0, last);
@@ -383,7 +384,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   incoming(m: Message): Message | null {
-    const rest = this.#peer === null ? m : this.#peer.incoming(m);
+    const rest = this.#connection === null ? m : this.#connection.incoming(m);
     if (rest !== m) this.wake();
     return rest;
   }
@@ -432,7 +433,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     // Of overlapping subjects, only the first stores the message.
     if ((index < 0 && transit === null) || this.#selection.indexOf(source, m) !== index) return 0;
     if (index < 0 ? !transit?.mayBeWanted(m) : this.#selection.deniesRenamed(m)) return 0;
-    const to = this.#peer?.link ?? this.#absentLink;
+    const to = this.#connection?.link ?? this.#absentLink;
     if (isLeafEcho(source, m, to, true)) {
       if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);
       return 0;
@@ -484,7 +485,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** Other leaf nodes and cluster members send the spool's subjects here while the peer is away. */
   #announce(): void {
     const { interest } = this.#account;
-    const link = this.#peer?.link ?? this.#absentLink;
+    const link = this.#connection?.link ?? this.#absentLink;
     const before = this.#interest;
     this.#interest = this.#subscriptions
       .slice(0, this.wanted.options.subjects.length)
@@ -502,7 +503,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
 /** The queue groups that get the message now, or got it before it came here. */
 function servedGroups(
-  own: LinkSpool,
+  own: AttachedSpool,
   source: Link | null,
   m: Message,
   queues: readonly QueueGroup[],
@@ -534,17 +535,18 @@ function servedGroups(
  * uplinks take turns for a message outside their `subjects`, as they would without a spool.
  */
 function isLeftToOther(
-  own: LinkSpool,
+  own: AttachedSpool,
   source: Link | null,
   m: Message,
   members: readonly Subscription[],
 ): boolean {
-  let chosen: LinkSpool | null = null;
+  let chosen: AttachedSpool | null = null;
   let uplinks = 0;
   let isSelected = false;
   for (const { link } of members) {
     const relay = link.leaf?.relay;
-    if (source === null || !(relay instanceof LinkSpool) || isLeafEcho(source, m, link)) continue;
+    if (source === null || !(relay instanceof AttachedSpool) || isLeafEcho(source, m, link))
+      continue;
     if (relay.selects(source, m)) isSelected = true;
     else if (source.inMsgs % ++uplinks === 0) chosen = relay;
   }

@@ -7,8 +7,8 @@
  * at an interval in which it reads a little more than 2 MB. Its speed is never extrapolated, because
  * socket buffers make it appear to read in bursts.
  */
-import { json, type Latin1, latin1ToUtf8, type Millis } from "../../core/index.ts";
-import type { HubContext } from "./hub-link.ts";
+import { json, type Latin1, latin1ToUtf8, type Millis } from "../../../core/index.ts";
+import type { HubContext } from "../connection.ts";
 
 const CONNZ = "$SYS.REQ.ACCOUNT.PING.CONNZ";
 /** The request reaches every leaf node of the account, so it must be rare. */

@@ -8,7 +8,7 @@ import type { StoredSubjects } from "./stored-subjects.ts";
 import type { StreamApi } from "./stream-api.ts";
 
 /** The other end of a link. It is called the hub, although a hub may also spool towards a leaf. */
-export interface HubLink {
+export interface Connection {
   /** A nats-server, which does not slow down a leaf link for its subscribers or streams. */
   readonly isNatsServer: boolean;
   readonly hasJetStream: boolean;
@@ -56,7 +56,7 @@ export interface HubLink {
 }
 
 export interface HubContext {
-  readonly link: HubLink;
+  readonly link: Connection;
   readonly requests: Requests;
   readonly budget: Budget;
   readonly stored: StoredSubjects;

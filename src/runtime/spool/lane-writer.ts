@@ -16,7 +16,7 @@ import {
 } from "../../core/index.ts";
 import {
   AT_SITE,
-  type Peer,
+  type LaneOutput,
   type Reply,
   type Spool,
   type SpoolRecord,
@@ -24,19 +24,19 @@ import {
   withRemainingExpiry,
 } from "../../spool/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
-import type { SpoolLink } from "./spool-link.ts";
+import type { SpoolConnection } from "./spool-connection.ts";
 import type { SubjectPolicy } from "./wanted.ts";
 
-interface PeerOwner {
+interface WriterOwner {
   readonly spool: Spool;
   deniesLocally(stored: SpoolRecord): boolean;
 }
 
-export class LinkPeer implements Peer {
+export class LaneWriter implements LaneOutput {
   readonly link: Link;
   obstacle = "";
-  readonly #shared: SpoolLink;
-  readonly #owner: PeerOwner;
+  readonly #shared: SpoolConnection;
+  readonly #owner: WriterOwner;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
@@ -47,7 +47,12 @@ export class LinkPeer implements Peer {
   #match: Match | null = null;
   #groups: QueueGroup[] | null = null;
 
-  constructor(shared: SpoolLink, owner: PeerOwner, policy: SubjectPolicy, isUrgent: boolean) {
+  constructor(
+    shared: SpoolConnection,
+    owner: WriterOwner,
+    policy: SubjectPolicy,
+    isUrgent: boolean,
+  ) {
     this.#shared = shared;
     this.#owner = owner;
     this.#policy = policy;

@@ -7,10 +7,10 @@
  * - The stream works but never sees the subject, because the hub maps it elsewhere. The subject then
  *   bypasses the stream until an acknowledgement shows otherwise.
  */
-import { goQuote, isSubset, type Latin1, type Millis } from "../../core/index.ts";
-import { Patterns } from "../patterns.ts";
-import type { HubContext } from "./hub-link.ts";
-import type { Finding, StreamFacts } from "./stream-api.ts";
+import { goQuote, isSubset, type Latin1, type Millis } from "../../../core/index.ts";
+import { Patterns } from "../../patterns.ts";
+import type { HubContext } from "../connection.ts";
+import type { Finding, StreamFacts } from "../stream-api.ts";
 
 /** A hub that shuts down lists no streams, so a subject must be missing this long to be forgotten. */
 export const FORGET_AFTER: Millis = 15_000;

@@ -1,6 +1,6 @@
 /** HOT PATH. A set of the hub's subscriptions, of which a hub with many sites may have thousands. */
-import { type Latin1, Sublist } from "../../core/index.ts";
-import { Patterns, type Subjected, subjectOf } from "../patterns.ts";
+import { type Latin1, Sublist } from "../../../core/index.ts";
+import { Patterns, type Subjected, subjectOf } from "../../patterns.ts";
 
 /** Up to this many are matched one by one, which creates no string. */
 const MAX_LISTED = 16;

@@ -1,5 +1,5 @@
 /** The other end of a connection, as the sender of one lane sees it. */
-import type { SpoolRecord } from "../record.ts";
+import type { SpoolRecord } from "./record.ts";
 
 /**
  * - `wanted`: the peer has a subscriber.
@@ -33,7 +33,7 @@ export interface BatchPlace {
 export type Reply = "none" | "first" | "retry" | BatchPlace;
 
 /** Positions count the bytes of the lane's output. */
-export interface Peer {
+export interface LaneOutput {
   /** The position after the last message that was sent. */
   readonly position: number;
   /** The output up to this position has left this server. */

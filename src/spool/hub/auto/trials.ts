@@ -13,10 +13,10 @@ import {
   isSubset,
   type Latin1,
   type Millis,
-} from "../../core/index.ts";
-import { backoff } from "../backoff.ts";
-import type { SpoolRecord } from "../record.ts";
-import type { HubContext } from "./hub-link.ts";
+} from "../../../core/index.ts";
+import { backoff } from "../../backoff.ts";
+import type { SpoolRecord } from "../../record.ts";
+import type { HubContext } from "../connection.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
 /** It starts when the hub has confirmed the message, and is for the streams that its word does not cover. */
