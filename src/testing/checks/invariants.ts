@@ -33,6 +33,8 @@ export function recount(account: Account, to: Link): Announced {
   const target = to.leaf;
   if (target === null) return new Map();
   for (const sub of account.sublist) {
+    // A spool's subscription only takes messages, and is not announced.
+    if (sub.receiver?.isRelay === true) continue;
     const key = sub.queue === "" ? sub.subject : `${sub.subject} ${sub.queue}`;
     // The shadow that a stream import creates counts like the subscription it stands for.
     const isShadow = sub.receiver instanceof Shadow;

@@ -129,9 +129,9 @@ export class Cluster {
       [...engine.links.values()].filter(({ leaf, isRegistered }) => leaf !== null && isRegistered),
     );
     ok(link && end && stale.length === 0, `${stale.length} stale links`);
-    // The recount does not know that a spool hides its subscription and announces its own inbox.
+    // The recount does not know that a spool announces its own inbox.
     const isOfSpool = (fault: string): boolean =>
-      this.#options.hasSpool && /^leaf.*"(readings|_INBOX\.~.*)"/.test(fault);
+      this.#options.hasSpool && /^leaf.*"_INBOX\.~.*"/.test(fault);
     deepEqual(
       leafLinkFaults(link, end).filter((fault) => !isOfSpool(fault)),
       [],
