@@ -1,4 +1,4 @@
-# An image of frond-server and frond. docs/deployment.md explains how to use it.
+# An image of frond-server and frond. docs/operating/deployment.md explains how to use it.
 FROM node:26-slim AS build
 WORKDIR /src
 COPY . .

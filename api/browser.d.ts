@@ -189,8 +189,8 @@ interface TlsInput {
      */
     readonly cipherSuites?: readonly string[] | undefined;
     /**
-     * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
-     * `false`.
+     * Allow [weak cipher suites](docs/server/security.md#cipher-suites), which old devices may need.
+     * Default: `false`.
      */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
@@ -400,14 +400,14 @@ interface LeafnodesSpoolInput {
      */
     readonly discard?: "auto" | "old" | "new" | undefined;
     /**
-     * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
-     * duration syncs only that often, and `always` after each write. Default: `auto`.
+     * `auto` [syncs](docs/server/storage.md#durability) before a flush returns or a message is
+     * acknowledged. A duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /**
      * How long confirmed messages stay on the disk, so that they can be [sent
-     * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
-     * Default: `0s`.
+     * again](docs/links/spool-reference.md#sending-messages-again). They take at most a tenth of
+     * `max_bytes`. Default: `0s`.
      */
     readonly keepDelivered?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -518,7 +518,7 @@ declare class Message {
     }): boolean;
 }
 
-/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/errors.md. */
+/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/reference/errors.md. */
 type MessageErrorCode = "BAD_SUBJECT" | "BAD_ARGUMENT" | "NO_ACCOUNT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_RESPONDERS" | "TIMEOUT" | "REFUSED" | "STOPPED";
 declare class MessageError extends Error {
     readonly code: MessageErrorCode;
@@ -966,7 +966,7 @@ interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "tokenAsUser
 }
 
 /**
- * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
+ * The error that `startServer` and `Server` methods reject with. docs/reference/errors.md lists the codes.
  */
 type StartErrorCode = "PORT_IN_USE" | "LISTEN_FAILED" | "BAD_TLS" | "BAD_OPTIONS" | "STORE_FAILED" | "LINKS_DOWN" | "MEMBERS_MISSING" | "NO_INTEREST" | "NEEDS_RESTART" | "STOPPED";
 declare class StartError extends Error {

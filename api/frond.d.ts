@@ -702,8 +702,8 @@ interface TlsInput {
      */
     readonly cipherSuites?: readonly string[] | undefined;
     /**
-     * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
-     * `false`.
+     * Allow [weak cipher suites](docs/server/security.md#cipher-suites), which old devices may need.
+     * Default: `false`.
      */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
@@ -992,7 +992,7 @@ interface JetstreamInput {
     readonly enable?: boolean | undefined;
     /**
      * Streams are stored in the folder `jetstream` below this one. Without it, a command or a program
-     * with a `configFile` uses the [state directory](storage.md#the-stores-folder).
+     * with a `configFile` uses the [state directory](docs/server/storage.md#the-stores-folder).
      */
     readonly storeDir?: string | null | undefined;
     /** Another name for `storeDir`. */
@@ -1017,9 +1017,9 @@ interface JetstreamInput {
     /** The name by which other servers reach this JetStream. */
     readonly domain?: string | undefined;
     /**
-     * Without it, a stream [syncs](storage.md#durability) before it acknowledges or delivers a
-     * message. With a duration, it syncs only that often, and with `always` after each write. A
-     * reload may add or remove it.
+     * Without it, a stream [syncs](docs/server/storage.md#durability) before it acknowledges or
+     * delivers a message. With a duration, it syncs only that often, and with `always` after each
+     * write. A reload may add or remove it.
      */
     readonly syncInterval?: number | string | null | undefined;
     /** Another name for `syncInterval`. */
@@ -1042,7 +1042,7 @@ interface JetstreamInput {
     readonly cipher?: "chacha" | "aes" | undefined;
     /** Limits for all streams and consumers. */
     readonly limits?: JetstreamLimitsInput | undefined;
-    /** Streams that the server [creates and updates](declared-streams.md). Only Frond. */
+    /** Streams that the server [creates and updates](docs/server/declared-streams.md). Only Frond. */
     readonly streams?: readonly JetstreamStreamsInput[] | undefined;
     /** Key-value buckets that the server creates and updates. Only Frond. */
     readonly buckets?: readonly JetstreamBucketsInput[] | undefined;
@@ -1526,14 +1526,14 @@ interface LeafnodesSpoolsInput {
      */
     readonly discard?: "auto" | "old" | "new" | undefined;
     /**
-     * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
-     * duration syncs only that often, and `always` after each write. Default: `auto`.
+     * `auto` [syncs](docs/server/storage.md#durability) before a flush returns or a message is
+     * acknowledged. A duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /**
      * How long confirmed messages stay on the disk, so that they can be [sent
-     * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
-     * Default: `0s`.
+     * again](docs/links/spool-reference.md#sending-messages-again). They take at most a tenth of
+     * `max_bytes`. Default: `0s`.
      */
     readonly keepDelivered?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -1629,8 +1629,8 @@ interface ClusterTlsInput {
      */
     readonly cipherSuites?: readonly string[] | undefined;
     /**
-     * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
-     * `false`.
+     * Allow [weak cipher suites](docs/server/security.md#cipher-suites), which old devices may need.
+     * Default: `false`.
      */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
@@ -1710,7 +1710,7 @@ interface JetstreamStreamsInput {
     readonly maxMsgsPerSubject?: number | undefined;
     /**
      * Repeats each limit to which an existing one may be
-     * [lowered](declared-streams.md#lowering-a-limit).
+     * [lowered](docs/server/declared-streams.md#lowering-a-limit).
      */
     readonly acceptLoss?: JetstreamStreamsAcceptLossInput | undefined;
 }
@@ -1731,7 +1731,7 @@ interface JetstreamBucketsInput {
     readonly ttl?: number | string | undefined;
     /**
      * Repeats each limit to which an existing one may be
-     * [lowered](declared-streams.md#lowering-a-limit).
+     * [lowered](docs/server/declared-streams.md#lowering-a-limit).
      */
     readonly acceptLoss?: JetstreamBucketsAcceptLossInput | undefined;
 }
@@ -1811,14 +1811,14 @@ interface LeafnodesSpoolInput {
      */
     readonly discard?: "auto" | "old" | "new" | undefined;
     /**
-     * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
-     * duration syncs only that often, and `always` after each write. Default: `auto`.
+     * `auto` [syncs](docs/server/storage.md#durability) before a flush returns or a message is
+     * acknowledged. A duration syncs only that often, and `always` after each write. Default: `auto`.
      */
     readonly sync?: number | string | undefined;
     /**
      * How long confirmed messages stay on the disk, so that they can be [sent
-     * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
-     * Default: `0s`.
+     * again](docs/links/spool-reference.md#sending-messages-again). They take at most a tenth of
+     * `max_bytes`. Default: `0s`.
      */
     readonly keepDelivered?: number | string | undefined;
     /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -2420,7 +2420,7 @@ declare class Message {
     }): boolean;
 }
 
-/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/errors.md. */
+/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/reference/errors.md. */
 type MessageErrorCode = "BAD_SUBJECT" | "BAD_ARGUMENT" | "NO_ACCOUNT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_RESPONDERS" | "TIMEOUT" | "REFUSED" | "STOPPED";
 declare class MessageError extends Error {
     readonly code: MessageErrorCode;
@@ -2537,7 +2537,7 @@ type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
 type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log" | "streamsInMemory">;
 
 /**
- * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
+ * The error that `startServer` and `Server` methods reject with. docs/reference/errors.md lists the codes.
  */
 type StartErrorCode = "PORT_IN_USE" | "LISTEN_FAILED" | "BAD_TLS" | "BAD_OPTIONS" | "STORE_FAILED" | "LINKS_DOWN" | "MEMBERS_MISSING" | "NO_INTEREST" | "NEEDS_RESTART" | "STOPPED";
 declare class StartError extends Error {

@@ -1,5 +1,5 @@
 /**
- * Measures the unit costs behind "Sizing a hub" in docs/sizing.md: what nats-server needs for
+ * Measures the unit costs behind "Sizing a hub" in docs/fleets/sizing.md: what nats-server needs for
  * one link, consumer, message ID and request. Memory is the live heap and the stacks after a garbage
  * collection, so the machine need not be quiet. It needs `openssl` and `du`.
  */

@@ -266,7 +266,7 @@ function slow(title, row, peers) {
   });
 }
 
-/** The table of slow links in `docs/performance.md`. */
+/** The table of slow links in `docs/reference/performance.md`. */
 export const SLOW_LINKS = [
   slow("Bytes for a 90-byte JSON reading, 20 a second, `linger: 5s`", "reading, linger 5s", "both"),
   slow(
@@ -286,7 +286,7 @@ export const SLOW_LINKS = [
   slow("A reconnect", "reconnect", "nats-server"),
 ];
 
-/** The table of "Sizing a hub" in `docs/sizing.md`. */
+/** The table of "Sizing a hub" in `docs/fleets/sizing.md`. */
 export const HUBS = [
   figure(
     "A hub's peak memory when 1,000 devices return, TLS and `s2_fast`",
@@ -318,7 +318,7 @@ export const HUBS = [
   ),
 ];
 
-/** The second table of fronts in `docs/sizing.md`. `without` is the line of the same work without fronts. */
+/** The second table of fronts in `docs/fleets/sizing.md`. `without` is the line of the same work without fronts. */
 export const WITH_AND_WITHOUT_FRONTS = [
   ["Duration of the return", "return with fronts", "return without fronts"],
   ["The three members' CPU time", "members' CPU with fronts", "members' CPU without fronts"],

@@ -1,7 +1,7 @@
 /**
  * JetStream at the edge: a site writes orders to a local outbox and reads its configuration from a
  * local copy, so it keeps working while its link is down. The hub runs here too, and no file is
- * written. docs/jetstream.md installs its packages. Run it with `node examples/jetstream.mjs`.
+ * written. docs/server/jetstream.md installs its packages. Run it with `node examples/jetstream.mjs`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";

@@ -1,4 +1,4 @@
-/** Turns the Debian packages into a signed apt repository. docs/updates.md describes the folder. */
+/** Turns the Debian packages into a signed apt repository. docs/fleets/updates.md describes the folder. */
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -68,7 +68,7 @@ try {
   else {
     writeRepository(options);
     console.log(`Serve ${relative(".", options.folder) || "."} at ${options.url}`);
-    console.log('Then follow "Update Frond" in docs/fleet-recipes.md.');
+    console.log('Then follow "Update Frond" in docs/fleets/fleet-recipes.md.');
   }
 } catch (error) {
   console.error(`error: ${messageOf(error)}${options === undefined ? `\n\n${USAGE}` : ""}`);

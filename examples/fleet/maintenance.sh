@@ -602,7 +602,7 @@ esac
 #|}
 #|install_newest() {
 #|  if [ ! -e $source ]; then
-#|    echo "$source is missing: see \"Update Frond\" in docs/fleet-recipes.md"
+#|    echo "$source is missing: see \"Update Frond\" in docs/fleets/fleet-recipes.md"
 #|    return 1
 #|  fi
 #|  discard_damaged_lists

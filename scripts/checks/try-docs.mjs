@@ -37,15 +37,15 @@ const PAGES = {
   // CI runs the two commands that start with `npm ci` in the clone itself.
   "README.md": (/** @type {Block} */ { text }) => !text.startsWith("npm ci"),
   "docs/tutorial.md": () => true,
-  "docs/fleets.md": () => true,
-  "docs/roster.md": () => true,
-  "docs/global-service.md": () => true,
-  "docs/api.md": () => true,
-  "docs/api-reference.md": () => true,
-  "docs/link-reference.md": () => true,
-  "docs/auth.md": () => true,
-  "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
-  "docs/mqtt-ports.md": (/** @type {Block} */ { kind }) => kind === "js",
+  "docs/fleets/fleets.md": () => true,
+  "docs/links/roster.md": () => true,
+  "docs/server/global-service.md": () => true,
+  "docs/library/api.md": () => true,
+  "docs/library/api-reference.md": () => true,
+  "docs/links/link-reference.md": () => true,
+  "docs/server/auth.md": () => true,
+  "docs/server/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
+  "docs/server/mqtt-ports.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
 const OTHER_MACHINE = /(--hub|-h) \S+\.example\.com/;
 const TIMEOUT_MS = 180_000;

@@ -1,6 +1,8 @@
-// Writes docs/config.md, docs/internals/lifecycle.md, the table in docs/limits.md and the option types from the
-// tables in the source, and the spare updater in maintenance.sh. With --check it only reports whether they are current.
+// Writes docs/reference/config.md, docs/internals/lifecycle.md, the table in docs/reference/limits.md
+// and the option types from the tables in the source, and the spare updater in maintenance.sh.
+// With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
+import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { describeOptions, FROND_SETTING_DOCS } from "../../src/config/index.ts";
 import {
@@ -88,7 +90,7 @@ function listByDoc(options) {
 }
 
 /**
- * Options that docs/limits.md or an earlier block describes are only named.
+ * Options that docs/reference/limits.md or an earlier block describes are only named.
  * @param {Block} block
  * @param {Block[]} earlier
  */
@@ -106,7 +108,8 @@ function blockText(block, earlier) {
   const described = own.filter((option) => !unused.includes(option));
   const parts = [`## ${name === "options" ? "Top level" : code(name)}`];
   if (name in EXAMPLES) parts.push(`\`\`\`\n${EXAMPLES[name]}\n\`\`\``);
-  if (named.length > 0) parts.push(`[Limits](limits.md#all-limits) describes ${namesOf(named)}.`);
+  if (named.length > 0)
+    parts.push(`[Limits](docs/reference/limits.md#all-limits) describes ${namesOf(named)}.`);
   if (shared !== undefined) {
     const link = `[${code(shared.name)}](#${shared.name.replaceAll(".", "")})`;
     parts.push(
@@ -204,8 +207,8 @@ ${FROND_SETTING_DOCS.map(({ key, example }) => `  "${key}": "${example}"`).join(
 \`\`\`
 
 Keys and values need quotes, and a reload applies them. An unknown \`frond.\` key or an invalid value causes a warning,
-and the default applies. An invalid value of a protection, \`frond.confine\` or \`frond.save_revocations\`, is refused. \`frond fleet create\` [writes the keys](fleet-setup.md#the-hubs-settings) that a fleet needs, and
-[\`frond doctor\`](troubleshooting.md#the-doctor) names those that a fleet's hub lacks.
+and the default applies. An invalid value of a protection, \`frond.confine\` or \`frond.save_revocations\`, is refused. \`frond fleet create\` [writes the keys](docs/fleets/fleet-setup.md#the-hubs-settings) that a fleet needs, and
+[\`frond doctor\`](docs/operating/troubleshooting.md#the-doctor) names those that a fleet's hub lacks.
 
 ${keysTable}
 `;
@@ -213,15 +216,15 @@ ${keysTable}
 const SERVER_VARIABLES = [
   [
     "`FROND_DEFAULT_NAME`",
-    "The server's name, unless `server_name` or `--name` gives one. The [Debian package](deployment.md#the-name-of-a-device) sets it.",
+    "The server's name, unless `server_name` or `--name` gives one. The [Debian package](docs/operating/deployment.md#the-name-of-a-device) sets it.",
   ],
   [
     "`FROND_HEALTH_FILE`",
-    "The file in which the server records its ports for [`--healthcheck`](operations.md#probes).",
+    "The file in which the server records its ports for [`--healthcheck`](docs/operating/operations.md#probes).",
   ],
   [
     "`FROND_IMAGE_VOLUME`",
-    "The data volume of the [container image](deployment.md#containers), which sets it.",
+    "The data volume of the [container image](docs/operating/deployment.md#containers), which sets it.",
   ],
   [
     "`STATE_DIRECTORY`, `XDG_STATE_HOME`",
@@ -229,7 +232,7 @@ const SERVER_VARIABLES = [
   ],
   [
     "`NOTIFY_SOCKET`, `RUNTIME_DIRECTORY`, `SYSTEMD_EXEC_PID`, `INVOCATION_ID`, `JOURNAL_STREAM`",
-    "[systemd](operations.md#the-systemd-unit) sets them. The server then reports its readiness, the result of a reload and the priority of each log line.",
+    "[systemd](docs/operating/operations.md#the-systemd-unit) sets them. The server then reports its readiness, the result of a reload and the priority of each log line.",
   ],
   [
     "`SSL_CERT_FILE`, `SSL_CERT_DIR`, `NODE_EXTRA_CA_CERTS`",
@@ -241,11 +244,11 @@ const SERVER_VARIABLES = [
   ],
   [
     "`TMPDIR`",
-    "Without `store_dir`, a store that [already exists](storage.md#the-stores-folder) in `nats/jetstream` below it is still used.",
+    "Without `store_dir`, a store that [already exists](docs/server/storage.md#the-stores-folder) in `nats/jetstream` below it is still used.",
   ],
   [
     "`NODE_OPTIONS`, `UV_THREADPOOL_SIZE`, `NODE_COMPILE_CACHE`, `NODE_DISABLE_COMPILE_CACHE`",
-    "Node's [heap size](operations.md#memory), [threads and compile cache](operations.md#process-limits).",
+    "Node's [heap size](docs/operating/operations.md#memory), [threads and compile cache](docs/operating/operations.md#process-limits).",
   ],
 ];
 
@@ -270,7 +273,7 @@ In a configuration file, \`$NAME\` reads the environment if the file does not de
 
 ${table(["variable", "meaning"], SERVER_VARIABLES)}
 
-The command \`frond\` reads the variables that [its flags](cli.md#frond) name, and the following ones. A flag overrides its variable, and a variable overrides the context.
+The command \`frond\` reads the variables that [its flags](docs/reference/cli.md#frond) name, and the following ones. A flag overrides its variable, and a variable overrides the context.
 
 ${table(["variable", "meaning"], CLIENT_VARIABLES)}
 `;
@@ -438,15 +441,22 @@ const limitsTable = table(
   ],
 );
 
-/** docs/limits.md is written by hand, except for the table between its two markers. */
-const limits = readFileSync(new URL("../../docs/limits.md", import.meta.url), "utf8").replace(
+/** docs/reference/limits.md is written by hand, except for the table between its two markers. */
+const limits = readFileSync(
+  new URL("../../docs/reference/limits.md", import.meta.url),
+  "utf8",
+).replace(
   /(<!-- limits:start.*?-->)[\s\S]*(<!-- limits:end -->)/,
   (_, start, end) => `${start}\n\n${limitsTable}\n\n${end}`,
 );
 
+/** The source names a page by its path in the repository. @param {string} page */
+const withRelativeLinks = (page) =>
+  page.replaceAll(/(?<=\]\()docs\/[\w/-]+\.md/g, (path) => posix.relative("docs/reference", path));
+
 const files = {
-  "docs/limits.md": limits,
-  "docs/config.md": text,
+  "docs/reference/limits.md": withRelativeLinks(limits),
+  "docs/reference/config.md": withRelativeLinks(text),
   "docs/internals/lifecycle.md": lifecycle,
   "src/config/options-input.ts": optionsInput(),
   "examples/fleet/maintenance.sh": withSpareUpdater(

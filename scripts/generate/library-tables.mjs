@@ -1,4 +1,4 @@
-/** Reads the tables of docs/api-reference.md from the declarations in api/. */
+/** Reads the tables of docs/library/api-reference.md from the declarations in api/. */
 import { readFileSync } from "node:fs";
 import ts from "@typescript/typescript6";
 

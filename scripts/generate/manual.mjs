@@ -4,6 +4,7 @@
  * `<!-- /name -->`. With --check it only reports whether they are current.
  */
 import { readFileSync, writeFileSync } from "node:fs";
+import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { format } from "oxfmt";
 import {
@@ -136,8 +137,9 @@ const recordedTable = (cells) =>
 /** Marks up the commands, subjects, options and pages in a remedy. @param {string} remedy */
 const remedyText = (remedy) =>
   remedy.replaceAll(
-    /"([^"]+)"|docs\/([\w.#-]+)|\w+ \{ \w+ \}|\w+[._][\w.*>]+/g,
-    (name, command, page) => (page ? `[${page}](${page})` : `\`${command ?? name}\``),
+    /"([^"]+)"|docs\/([\w/.#-]+)|\w+ \{ \w+ \}|\w+[._][\w.*>]+/g,
+    (name, command, page) =>
+      page ? `[${posix.basename(page)}](../${page})` : `\`${command ?? name}\``,
   );
 
 const problemRows = Object.entries(PROBLEM_MEANINGS).map(([name, meaning]) => {
@@ -177,7 +179,7 @@ const topics = (isWanted) =>
 const program = createProgram(VERBS);
 const PAGES = {
   "README.md": { speed: `${runText(headlineCells)}\n\n${tableOf(headlineCells)}` },
-  "docs/performance.md": {
+  "docs/reference/performance.md": {
     results: tableOf(slowLinkCells),
     run: `${runText(allCells)} ${conditionsText}`,
     ...topics((name) => !SIZING_TOPICS.has(name) && !NICHE_TOPICS.has(name)),
@@ -188,7 +190,7 @@ const PAGES = {
     ),
     ...topics((name) => NICHE_TOPICS.has(name)),
   },
-  "docs/api-reference.md": {
+  "docs/library/api-reference.md": {
     ...Object.fromEntries(LIBRARY_TYPES.map((name) => [name, tableOf(memberCells(name))])),
     ServerEvent: tableOf([
       ...eventCells("ServerEvent"),
@@ -196,15 +198,15 @@ const PAGES = {
       ...eventCells("SpoolDiscardedEvent").slice(1),
     ]),
   },
-  "docs/sizing.md": {
+  "docs/fleets/sizing.md": {
     hubs: `${releasesText(hubCells)}\n\n${recordedTable(hubCells)}`,
     "without-fronts": recordedTable(withAndWithoutCells),
     ...topics((name) => SIZING_TOPICS.has(name)),
   },
-  "docs/troubleshooting.md": {
+  "docs/operating/troubleshooting.md": {
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
   },
-  "docs/cli.md": {
+  "docs/reference/cli.md": {
     "frond-server": `\`\`\`text\n${usageText().trim()}\n\`\`\``,
     frond: [
       "These flags apply to every verb.",
@@ -224,7 +226,7 @@ for (const [page, sections] of Object.entries(PAGES)) {
   const { code } = await format(page, text, { printWidth: 100 });
   update(page, code);
 }
-update("docs/performance.svg", chart());
+update("docs/reference/performance.svg", chart());
 
 /** @param {string} page @param {string} code */
 function update(page, code) {

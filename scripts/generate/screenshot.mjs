@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { chromium } from "playwright-core";
 import { startSite } from "../../dist/test/interop/chromium/dashboard-site.js";
 
-const [path = "docs/dashboard.png"] = process.argv.slice(2);
+const [path = "docs/operating/dashboard.png"] = process.argv.slice(2);
 const RATES = { analytics: 90, billing: 2, "eu-central": 24, firmware: 0.4, "us-east": 11 };
 
 const site = await startSite();

@@ -1,5 +1,5 @@
 /**
- * Draws docs/timestamp.svg from a real run of one minute. Two leaf nodes get the same readings and
+ * Draws docs/links/timestamp.svg from a real run of one minute. Two leaf nodes get the same readings and
  * lose their links for half of it. Only one has `timestamp: json`. The chart shows the hub's stream.
  *
  * `node scripts/generate/timestamp-chart.mjs`, after a build.
@@ -80,7 +80,7 @@ function panel(title, points, left, colour) {
 
 const [arrivals, publishes] = await Promise.all([measure("off"), measure("json")]);
 writeFileSync(
-  new URL("../../docs/timestamp.svg", import.meta.url),
+  new URL("../../docs/links/timestamp.svg", import.meta.url),
   `<svg xmlns="http://www.w3.org/2000/svg" width="${2 * WIDTH + 4 * MARGIN}" height="${TOP + HEIGHT + MARGIN}" font-family="sans-serif" font-size="12" text-anchor="middle" fill="#333">
 <rect width="100%" height="100%" fill="#fff"/>
 ${panel("Without timestamp: time of arrival", arrivals, MARGIN, "#b45309")}

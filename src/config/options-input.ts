@@ -442,8 +442,8 @@ export interface TlsInput {
    */
   readonly cipherSuites?: readonly string[] | undefined;
   /**
-   * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
-   * `false`.
+   * Allow [weak cipher suites](docs/server/security.md#cipher-suites), which old devices may need.
+   * Default: `false`.
    */
   readonly allowInsecureCipherSuites?: boolean | undefined;
   /** Curves for the key exchange, in order of preference. */
@@ -738,7 +738,7 @@ export interface JetstreamInput {
   readonly enable?: boolean | undefined;
   /**
    * Streams are stored in the folder `jetstream` below this one. Without it, a command or a program
-   * with a `configFile` uses the [state directory](storage.md#the-stores-folder).
+   * with a `configFile` uses the [state directory](docs/server/storage.md#the-stores-folder).
    */
   readonly storeDir?: string | null | undefined;
   /** Another name for `storeDir`. */
@@ -763,9 +763,9 @@ export interface JetstreamInput {
   /** The name by which other servers reach this JetStream. */
   readonly domain?: string | undefined;
   /**
-   * Without it, a stream [syncs](storage.md#durability) before it acknowledges or delivers a
-   * message. With a duration, it syncs only that often, and with `always` after each write. A
-   * reload may add or remove it.
+   * Without it, a stream [syncs](docs/server/storage.md#durability) before it acknowledges or
+   * delivers a message. With a duration, it syncs only that often, and with `always` after each
+   * write. A reload may add or remove it.
    */
   readonly syncInterval?: number | string | null | undefined;
   /** Another name for `syncInterval`. */
@@ -788,7 +788,7 @@ export interface JetstreamInput {
   readonly cipher?: "chacha" | "aes" | undefined;
   /** Limits for all streams and consumers. */
   readonly limits?: JetstreamLimitsInput | undefined;
-  /** Streams that the server [creates and updates](declared-streams.md). Only Frond. */
+  /** Streams that the server [creates and updates](docs/server/declared-streams.md). Only Frond. */
   readonly streams?: readonly JetstreamStreamsInput[] | undefined;
   /** Key-value buckets that the server creates and updates. Only Frond. */
   readonly buckets?: readonly JetstreamBucketsInput[] | undefined;
@@ -1281,14 +1281,14 @@ export interface LeafnodesSpoolsInput {
    */
   readonly discard?: "auto" | "old" | "new" | undefined;
   /**
-   * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
-   * duration syncs only that often, and `always` after each write. Default: `auto`.
+   * `auto` [syncs](docs/server/storage.md#durability) before a flush returns or a message is
+   * acknowledged. A duration syncs only that often, and `always` after each write. Default: `auto`.
    */
   readonly sync?: number | string | undefined;
   /**
    * How long confirmed messages stay on the disk, so that they can be [sent
-   * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
-   * Default: `0s`.
+   * again](docs/links/spool-reference.md#sending-messages-again). They take at most a tenth of
+   * `max_bytes`. Default: `0s`.
    */
   readonly keepDelivered?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
@@ -1386,8 +1386,8 @@ export interface ClusterTlsInput {
    */
   readonly cipherSuites?: readonly string[] | undefined;
   /**
-   * Allow [weak cipher suites](security.md#cipher-suites), which old devices may need. Default:
-   * `false`.
+   * Allow [weak cipher suites](docs/server/security.md#cipher-suites), which old devices may need.
+   * Default: `false`.
    */
   readonly allowInsecureCipherSuites?: boolean | undefined;
   /** Curves for the key exchange, in order of preference. */
@@ -1470,7 +1470,7 @@ export interface JetstreamStreamsInput {
   readonly maxMsgsPerSubject?: number | undefined;
   /**
    * Repeats each limit to which an existing one may be
-   * [lowered](declared-streams.md#lowering-a-limit).
+   * [lowered](docs/server/declared-streams.md#lowering-a-limit).
    */
   readonly acceptLoss?: JetstreamStreamsAcceptLossInput | undefined;
 }
@@ -1492,7 +1492,7 @@ export interface JetstreamBucketsInput {
   readonly ttl?: number | string | undefined;
   /**
    * Repeats each limit to which an existing one may be
-   * [lowered](declared-streams.md#lowering-a-limit).
+   * [lowered](docs/server/declared-streams.md#lowering-a-limit).
    */
   readonly acceptLoss?: JetstreamBucketsAcceptLossInput | undefined;
 }
@@ -1577,14 +1577,14 @@ export interface LeafnodesSpoolInput {
    */
   readonly discard?: "auto" | "old" | "new" | undefined;
   /**
-   * `auto` [syncs](storage.md#durability) before a flush returns or a message is acknowledged. A
-   * duration syncs only that often, and `always` after each write. Default: `auto`.
+   * `auto` [syncs](docs/server/storage.md#durability) before a flush returns or a message is
+   * acknowledged. A duration syncs only that often, and `always` after each write. Default: `auto`.
    */
   readonly sync?: number | string | undefined;
   /**
    * How long confirmed messages stay on the disk, so that they can be [sent
-   * again](spool-reference.md#sending-messages-again). They take at most a tenth of `max_bytes`.
-   * Default: `0s`.
+   * again](docs/links/spool-reference.md#sending-messages-again). They take at most a tenth of
+   * `max_bytes`. Default: `0s`.
    */
   readonly keepDelivered?: number | string | undefined;
   /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */

@@ -1,5 +1,5 @@
 /**
- * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
+ * The error that `startServer` and `Server` methods reject with. docs/reference/errors.md lists the codes.
  */
 export type StartErrorCode =
   | "PORT_IN_USE"

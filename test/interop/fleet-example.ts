@@ -1,4 +1,4 @@
-/** Runs the commands of examples/fleet/README.md and docs/fleet-recipes.md, with local addresses and folders in place of its machines. */
+/** Runs the commands of examples/fleet/README.md and docs/fleets/fleet-recipes.md, with local addresses and folders in place of its machines. */
 import { equal } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
@@ -53,7 +53,7 @@ export class Machine {
 
   /** The page's block with these words. */
   #block(words: string): string {
-    const pages = ["README.md", "recipes.md", "../../docs/fleet-recipes.md"]
+    const pages = ["README.md", "recipes.md", "../../docs/fleets/fleet-recipes.md"]
       .map((page) => example(page))
       .join("")
       .replaceAll("--context acme", "--context office");

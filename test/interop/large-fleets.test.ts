@@ -1,4 +1,4 @@
-/** Follows both ways of docs/large-fleets.md as printed, with a folder in the place of each machine. */
+/** Follows both ways of docs/fleets/large-fleets.md as printed, with a folder in the place of each machine. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { flagOf, PORT_NAMES } from "../../src/office/setup/ports.ts";
@@ -7,7 +7,7 @@ import { blockOf } from "./generated/manual.ts";
 import { reload, Site, stop } from "./generated/site.ts";
 import { natsCli, natsServer, type Running, skipWithout, until } from "./servers.ts";
 
-const block = (words: string): string => blockOf("large-fleets", words);
+const block = (words: string): string => blockOf("fleets/large-fleets", words);
 const MEMBERS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 
 /** Runs a block at the office. `elsewhere` stands in for a line that belongs on another machine. */

@@ -29,7 +29,10 @@ for (const kind of [frondServer, natsServer])
       site.run("frond fleet issue acme old; tar -cf backup.tar acme .data");
       deepEqual(warningsOf(site, "lost other unused"), []);
       for (const name of ["old", "lost", "other"]) await report(site, name);
-      const lookup = blockOf("fleet-setup", "connz").replace("8222", `${site.ports.monitorPort}`);
+      const lookup = blockOf("fleets/fleet-setup", "connz").replace(
+        "8222",
+        `${site.ports.monitorPort}`,
+      );
       const key = site.run(lookup.replace("pump-2", "lost")).trim();
 
       await t.test("the warning names each such device and its key, and no other", () => {

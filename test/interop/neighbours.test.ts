@@ -1,4 +1,4 @@
-/** The table under "A stolen device login" in docs/security.md, for each kind of hub. */
+/** The table under "A stolen device login" in docs/server/security.md, for each kind of hub. */
 import { deepEqual, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,11 +1,11 @@
-/** Follows docs/fleet-setup.md to restore the office, undo a revocation and retire a device. */
+/** Follows docs/fleets/fleet-setup.md to restore the office, undo a revocation and retire a device. */
 import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
 import { blockOf } from "./generated/manual.ts";
 import { reload, Site, stop } from "./generated/site.ts";
 import { natsCli, nsc, skipWithout } from "./servers.ts";
 
-const block = (words: string): string => blockOf("fleet-setup", words);
+const block = (words: string): string => blockOf("fleets/fleet-setup", words);
 
 const skip = skipWithout(natsCli) || skipWithout(nsc);
 

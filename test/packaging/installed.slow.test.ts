@@ -102,7 +102,7 @@ async function tarball(): Promise<string> {
   return join(dir, readdirSync(dir)[0] ?? "");
 }
 
-const JETSTREAM_PAGE = readFileSync(join(ROOT, "docs/jetstream.md"), "utf8");
+const JETSTREAM_PAGE = readFileSync(join(ROOT, "docs/server/jetstream.md"), "utf8");
 const JETSTREAM_PROGRAM = `${/```js\n(.*?)```/s.exec(JETSTREAM_PAGE)?.[1]}await server.stop();\n`;
 
 /** Installs each step's packages in turn. The program must then compile and run with one copy of the client. */
@@ -117,12 +117,16 @@ async function installAndCompile(program: string, ...steps: string[][]): Promise
   await run(dir, process.execPath, "main.js");
 }
 
-test("docs/jetstream.md's installation works before and after Frond's", { timeout }, async () => {
-  const client = /^npm install (.*@nats-io\/kv.*)$/m.exec(JETSTREAM_PAGE)?.[1]?.split(" ") ?? [];
-  const frond = [await tarball()];
-  await installAndCompile(JETSTREAM_PROGRAM, frond, client);
-  await installAndCompile(JETSTREAM_PROGRAM, client, frond);
-});
+test(
+  "docs/server/jetstream.md's installation works before and after Frond's",
+  { timeout },
+  async () => {
+    const client = /^npm install (.*@nats-io\/kv.*)$/m.exec(JETSTREAM_PAGE)?.[1]?.split(" ") ?? [];
+    const frond = [await tarball()];
+    await installAndCompile(JETSTREAM_PROGRAM, frond, client);
+    await installAndCompile(JETSTREAM_PROGRAM, client, frond);
+  },
+);
 
 test(
   "without buckets, that page's program works with the newest packages",
@@ -168,7 +172,7 @@ test("the documented installations survive npm update --global", { timeout }, as
   const printed = (page: string, lines: RegExp) =>
     String(lines.exec(readFileSync(join(ROOT, page), "utf8"))?.[1]);
   for (const install of [
-    printed("docs/deployment.md", /npm pack\n(.*?)```/s),
+    printed("docs/operating/deployment.md", /npm pack\n(.*?)```/s),
     ...["README.md", "docs/tutorial.md"].map((page) =>
       printed(page, /(npm install --prefix .*?)```/s).replace("../frond", ROOT),
     ),

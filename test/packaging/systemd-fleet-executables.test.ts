@@ -45,7 +45,7 @@ const SINGLE_PORT = {
     "mosquitto_pub -h pump-1.example.com -u sensor -P choose-a-password -t tank/level -m 4.2",
 };
 
-const ofGuide = (block: RegExp): string => block.exec(textOf("docs/fleets.md"))?.[0] ?? "";
+const ofGuide = (block: RegExp): string => block.exec(textOf("docs/fleets/fleets.md"))?.[0] ?? "";
 const USERS = /^authorization \{ users[^`]*/m;
 const PUBLISH = /^mosquitto_pub -h 192[^`]*/m;
 const withLogin = (command: string, login: string) => command.replace(/-u \S+ -P \S+/, login);
@@ -123,7 +123,10 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
   });
 
   test("the guide's sensors use a plain port and a TLS port, and only they need a password", async () => {
-    equal(sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/mqtt-ports.md"))?.[0] ?? ""), 0);
+    equal(
+      sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/server/mqtt-ports.md"))?.[0] ?? ""),
+      0,
+    );
     copyFileSync(join(device.root, "sensors.pem"), join(clone.root, "sensors.pem"));
     await on(device, ofGuide(/sudo install [^`]*/));
     await installPorts(ofGuide(/^no_auth_user[^`]*/m) + ofGuide(USERS));
@@ -223,7 +226,9 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
   });
 
   test("the manual's command for debugging runs the device as the unit's user", async () => {
-    const command = /`sudo -u frond (frond-server .*?)`/.exec(textOf("docs/deployment.md"))?.[1];
+    const command = /`sudo -u frond (frond-server .*?)`/.exec(
+      textOf("docs/operating/deployment.md"),
+    )?.[1];
     await on(
       device,
       `systemctl stop frond; cd /root; setpriv --reuid=frond --regid=frond --clear-groups ${command} > log 2>&1 &
@@ -236,7 +241,7 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     "a cluster runs from install and from plain tar",
     { skip: nats === null && "nats-server is missing" },
     async () => {
-      const byHand = /^useradd[^`]*/m.exec(textOf("docs/fleet-setup.md"))?.[0] ?? "";
+      const byHand = /^useradd[^`]*/m.exec(textOf("docs/fleets/fleet-setup.md"))?.[0] ?? "";
       const pack = async (): Promise<void> => {
         await office(
           `frond fleet create big --hub ${HOSTS.map((host) => `${host}.example.com`).join(" ")}`,

@@ -24,7 +24,9 @@ import {
 import { cannotBoot, type DebianMachine } from "./debian-machine.ts";
 import { PREVIOUS_RELEASE, ROOT } from "../upgrade/release/releases.ts";
 
-const RECIPE = /^## Replace a lost device\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0];
+const RECIPE = /^## Replace a lost device\n[^]*?^## /m.exec(
+  textOf("docs/fleets/fleet-recipes.md"),
+)?.[0];
 const lineWith = (words: string): string =>
   RECIPE?.split("\n").find((line) => line.includes(words)) ?? "false";
 const SAVED = "/var/lib/frond/saved-revocations.json";

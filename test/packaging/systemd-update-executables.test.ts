@@ -48,9 +48,12 @@ const RELEASED: Record<string, unknown> = JSON.parse(textOf("test/upgrade/releas
 const OLD = Object.keys(RELEASED).findLast((release) => release !== VERSION) ?? "";
 const UPDATED = `frond was updated from ${OLD} to ${VERSION}`;
 const DEVICES = Object.entries({ "pump-1": device, "pump-2": sleeper });
-const RECIPE = /^## Update Frond\n[^]*?^## /m.exec(textOf("docs/fleet-recipes.md"))?.[0] ?? "";
+const RECIPE =
+  /^## Update Frond\n[^]*?^## /m.exec(textOf("docs/fleets/fleet-recipes.md"))?.[0] ?? "";
 const ROLLBACK =
-  /^### Withdraw a version\n[^]*?^```sh\n([^]*?)\n```/m.exec(textOf("docs/updates.md"))?.[1] ?? "";
+  /^### Withdraw a version\n[^]*?^```sh\n([^]*?)\n```/m.exec(
+    textOf("docs/fleets/updates.md"),
+  )?.[1] ?? "";
 const DEBIAN = process.env["FROND_DEVICE_DEBIAN"] === "13" ? 13 : 12;
 const PATIENCE = 900_000;
 const CUT_AT = 10_000_000;

@@ -1,5 +1,5 @@
 /**
- * Follows "Update the fronts and members" of docs/large-fleets.md from the last release's real package, and rolls it
+ * Follows "Update the fronts and members" of docs/fleets/large-fleets.md from the last release's real package, and rolls it
  * back, while a sensor publishes on each device. The tests share the machines and run in order. The office is on the
  * first member's machine.
  */
@@ -60,11 +60,11 @@ function block(page: string, words: string): string {
   return text;
 }
 
-const CREATE = block("large-fleets", "after the office's update");
-const UPDATE_FRONT = block("large-fleets", "members=5");
-const UPDATE_MEMBER = block("large-fleets", "restart nats-server");
-const UPGRADE = block("fleet-recipes", "--only-upgrade");
-const DOWNGRADE = block("updates", "frond=VERSION").replace("VERSION", OLD);
+const CREATE = block("fleets/large-fleets", "after the office's update");
+const UPDATE_FRONT = block("fleets/large-fleets", "members=5");
+const UPDATE_MEMBER = block("fleets/large-fleets", "restart nats-server");
+const UPGRADE = block("fleets/fleet-recipes", "--only-upgrade");
+const DOWNGRADE = block("fleets/updates", "frond=VERSION").replace("VERSION", OLD);
 const INSTALL = UPDATE_FRONT.replace(/^[^]*(?=^sudo frond fleet install)/m, "");
 
 const domainOf = (machine: DebianMachine): Promise<string> =>
@@ -198,7 +198,7 @@ describe("the update of a fleet with fronts", { skip, timeout: 2_400_000 }, () =
   });
 
   test("install restarts a front to open its monitoring port to a balancer, and to close it", async () => {
-    const line = block("large-fleets", "http: ");
+    const line = block("fleets/large-fleets", "http: ");
     const probe = `ip netns exec ${namespaceOf("hub")} curl -fs --noproxy '*' http://${addressOf(first.name)}:8222/healthz`;
     await office(`sed -i.before 's/^http: .*/${line}/' acme/front.conf; ${CREATE}`);
     match(await follow(first, INSTALL), /Restarted frond/);

@@ -1,4 +1,4 @@
-"""Measures the table of loss and wear in docs/performance.md. All devices run side by side."""
+"""Measures the table of loss and wear in docs/reference/performance.md. All devices run side by side."""
 
 import statistics
 import time

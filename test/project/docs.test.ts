@@ -9,7 +9,7 @@ const DOCUMENTS = [
   ...["README", "ARCHITECTURE", "CONTRIBUTING", "CHANGELOG", "SECURITY"].map(
     (name) => `${name}.md`,
   ),
-  ...filesBelow(["docs"], [".md"]),
+  ...filesBelow(["docs", "examples", "bench", "test"], [".md"]),
 ];
 
 test("every link between the documents leads somewhere", () => {
@@ -62,4 +62,21 @@ test("npm scripts and files that the documents name exist", () => {
     ];
   });
   deepEqual(missing, []);
+});
+
+test("pages and sections that messages, comments and scripts name exist", () => {
+  const sources = filesBelow(
+    ["src", "scripts", "examples", "bench", "test"],
+    [".ts", ".tsx", ".mjs", ".py", ".sh", ".service", ".conf"],
+  );
+  const broken = [...sources, "Dockerfile", ".ci/run"].flatMap((file) =>
+    [...textOf(file).matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)]
+      .filter(
+        ([, page = "", anchor]) =>
+          !existsSync(join(ROOT, page)) ||
+          (anchor !== undefined && !anchorsOf(page).includes(anchor)),
+      )
+      .map(([path]) => `${file}: ${path}`),
+  );
+  deepEqual(broken, []);
 });

@@ -1,6 +1,6 @@
 """A leaf logs in over a line with a long round trip or little bandwidth (nats-server#5417).
 
-The leaf uses the recipe of docs/slow-links.md, with each of its timeouts raised to a minute.
+The leaf uses the recipe of docs/links/slow-links.md, with each of its timeouts raised to a minute.
 """
 
 from linekit import Site, run

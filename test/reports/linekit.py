@@ -88,7 +88,7 @@ class Site:
 
     hub:      "frond" or "nats-server".
     settings: "defaults" sets only the spool's subjects, "timeouts" adds longer timeouts, and "recipe" adds
-              the other options that docs/slow-links.md recommends.
+              the other options that docs/links/slow-links.md recommends.
     timeout:  those timeouts, in seconds.
     with_credentials: the hub runs in operator mode, and the leaf logs in with a credentials file.
     """

@@ -75,7 +75,7 @@ make_room() {
 # Installs the newest version in Frond's source, if that is newer than $old.
 install_newest() {
   if [ ! -e $source ]; then
-    echo "$source is missing: see \"Update Frond\" in docs/fleet-recipes.md"
+    echo "$source is missing: see \"Update Frond\" in docs/fleets/fleet-recipes.md"
     return 1
   fi
   discard_damaged_lists

@@ -28,7 +28,7 @@ function templatesInCluster(places: ConfigPlaces): Mistake[] {
       place,
       problem:
         "in a cluster, a spool template repeats commands, because each member that a device has used keeps its own copy for it",
-      fix: "use a single hub, or keep the commands in the JetStream of a nats-server cluster with fleet: true (docs/fleets.md)",
+      fix: "use a single hub, or keep the commands in the JetStream of a nats-server cluster with fleet: true (docs/fleets/fleets.md)",
     });
   }
   return mistakes;

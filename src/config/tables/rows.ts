@@ -36,7 +36,7 @@ export interface Kind<T> extends Labelled {
 interface Described {
   readonly aliases: readonly string[];
   readonly reload: ReloadClass;
-  /** For `docs/config.md`. With "Only Frond" in it, type errors use plain words instead of Go's. */
+  /** For `docs/reference/config.md`. With "Only Frond" in it, type errors use plain words instead of Go's. */
   readonly doc: string;
   /** Marks a nats-server option that Frond recognizes but does not implement. */
   readonly unsupported?: true;

@@ -1,6 +1,6 @@
 /**
  * The one table of resource limits. Configuration rows, option types, engine options, defaults for
- * tests and the table in docs/limits.md all derive from it.
+ * tests and the table in docs/reference/limits.md all derive from it.
  *
  * To add a limit, add a row, read it from `engine.options` in camelCase, and run `npm run docs`.
  */

@@ -1,4 +1,4 @@
-/** The headers of a request and of its result. `docs/fleet-reference.md` describes them. */
+/** The headers of a request and of its result. `docs/fleets/fleet-reference.md` describes them. */
 import { type Millis, parseDuration } from "../../core/index.ts";
 
 export const REQUEST_HEADER = "Frond-Request";

@@ -1,4 +1,4 @@
-/** The errors of the fleet manager. `docs/errors.md` describes their codes. */
+/** The errors of the fleet manager. `docs/reference/errors.md` describes their codes. */
 import { messageOf } from "../../core/index.ts";
 
 export type FleetErrorCode =

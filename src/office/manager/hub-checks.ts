@@ -112,7 +112,7 @@ export function hubWarnings({ nc }: JetStreamApi, { metadata }: StreamConfig): s
   const version = metadata?.["_nats.ver"] ?? nc.info?.version ?? "";
   return [
     !checksLeafPermissions(version) &&
-      `Below nats-server ${version}, a device's login can bypass its permissions, command other devices and purge streams. Upgrade the hub to 2.11.16, 2.12.7, 2.14 or later (see docs/security.md#a-stolen-device-login)`,
+      `Below nats-server ${version}, a device's login can bypass its permissions, command other devices and purge streams. Upgrade the hub to 2.11.16, 2.12.7, 2.14 or later (see docs/server/security.md#a-stolen-device-login)`,
     metadata?.[SUPER_CLUSTER_KEY] !== undefined && `${SUPER_CLUSTER.text}. ${SUPER_CLUSTER.remedy}`,
   ].filter((warning) => warning !== false);
 }

@@ -1,4 +1,4 @@
-/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/errors.md. */
+/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/reference/errors.md. */
 export type MessageErrorCode =
   | "BAD_SUBJECT"
   | "BAD_ARGUMENT"

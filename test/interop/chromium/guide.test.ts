@@ -1,4 +1,4 @@
-/** Runs the blocks of docs/browser.md. Only the addresses change, and Preact stands in for React. */
+/** Runs the blocks of docs/library/browser.md. Only the addresses change, and Preact stands in for React. */
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -23,7 +23,9 @@ import { BROWSERS, HANG_TIMEOUT } from "./chromium.ts";
 import { collectErrors, ROOT, serve } from "./leaf-rig.ts";
 
 const BLOCKS = [
-  ...readFileSync(join(ROOT, "docs/browser.md"), "utf8").matchAll(/^```(\w*)\n(.*?)^```/gms),
+  ...readFileSync(join(ROOT, "docs/library/browser.md"), "utf8").matchAll(
+    /^```(\w*)\n(.*?)^```/gms,
+  ),
 ];
 const blocksIn = (...languages: string[]): string[] =>
   BLOCKS.flatMap(([, language = "", text = ""]) => (languages.includes(language) ? text : []));

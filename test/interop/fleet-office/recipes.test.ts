@@ -1,4 +1,4 @@
-/** Follows docs/fleet-recipes.md on the production fleet. Scripts stand in for the device's system commands. */
+/** Follows docs/fleets/fleet-recipes.md on the production fleet. Scripts stand in for the device's system commands. */
 import { equal, match, notEqual, ok } from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

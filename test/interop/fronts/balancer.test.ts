@@ -1,4 +1,4 @@
-/** Follows "Behind a balancer" of docs/large-fleets.md, and runs the probes of docs/operations.md on a front that is cut off. */
+/** Follows "Behind a balancer" of docs/fleets/large-fleets.md, and runs the probes of docs/operating/operations.md on a front that is cut off. */
 import { deepEqual, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { reservePorts } from "../../support/ports.ts";
@@ -14,7 +14,7 @@ const options = { skip: skipWithout(natsServer, haproxy, installed("wget")) };
 async function openMonitoring(fleet: FrontedFleet): Promise<number[]> {
   const ports = await reservePorts(fleet.fronts.length);
   for (const [i, front] of fleet.fronts.entries()) {
-    const line = blockOf("large-fleets", "http: ").replace("8222", `${ports[i]}`);
+    const line = blockOf("fleets/large-fleets", "http: ").replace("8222", `${ports[i]}`);
     fleet.site.edit("acme/front.conf", /^http: .*\n/m, line);
     const created = await fleet.run(`frond fleet create acme --alias ${BALANCER}`);
     match(created, /monitoring port has no login/);
@@ -33,7 +33,7 @@ test("a front that is cut off is alive, and a balancer avoids it", options, asyn
   const ports = await openMonitoring(fleet);
   const proxies = await proxyRoutes(t, cut);
   const { leafPort } = site.ports;
-  let section = blockOf("large-fleets", "listen fronts")
+  let section = blockOf("fleets/large-fleets", "listen fronts")
     .replace("bind :", `bind ${BALANCER}:`)
     .replaceAll("7422", `${leafPort}`);
   for (const [i, { host }] of fleet.fronts.entries())
@@ -44,7 +44,7 @@ test("a front that is cut off is alive, and a balancer avoids it", options, asyn
   const balancer = new Running(t, [...haproxy.command, "-db", "-f", "haproxy.cfg"], site.dir);
   site.edit("acme/device.conf", /urls: .*/, `urls: ["tls://${BALANCER}:${leafPort}"]`);
 
-  const liveness = blockOf("operations", "wget").replace("8222", `${ports[0]}`);
+  const liveness = blockOf("operating/operations", "wget").replace("8222", `${ports[0]}`);
   const healthcheck = `cd ${cut.folder}; "${frondServer.command.join('" "')}" -c server.conf --healthcheck`;
   const probes = async () => [
     (await fleet.shell(healthcheck)).code,

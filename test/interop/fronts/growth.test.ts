@@ -1,4 +1,4 @@
-/** Follows the steps for fronts in docs/large-fleets.md as printed, while readings flow and one device sleeps. */
+/** Follows the steps for fronts in docs/fleets/large-fleets.md as printed, while readings flow and one device sleeps. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ const hostOfFront = (n: number): string => `127.0.0.${MEMBERS.length + n}`;
 
 /** The first block of a section of the page, with loopback addresses for its machines. */
 function steps(heading: string, words = ""): string {
-  const page = projectFile("docs/large-fleets.md");
+  const page = projectFile("docs/fleets/large-fleets.md");
   const section = page.slice(page.indexOf(`### ${heading}\n`));
   const blocks = [...section.matchAll(/^```sh\n([^]*?)^```/gm)].map(([, text = ""]) => text);
   const text = blocks.find((one) => one.includes(words));

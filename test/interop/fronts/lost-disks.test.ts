@@ -1,4 +1,4 @@
-/** Follows "If two members have lost their disks" of docs/large-fleets.md. */
+/** Follows "If two members have lost their disks" of docs/fleets/large-fleets.md. */
 import { doesNotMatch, equal, ok } from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,9 @@ import { blockOf } from "../generated/manual.ts";
 import { natsServer, skipWithout } from "../servers.ts";
 import { eventually, FrontedFleet, type Machine } from "./site.ts";
 
-const INSTALL = /^sudo frond fleet install.*/m.exec(blockOf("large-fleets", "each empty member"));
+const INSTALL = /^sudo frond fleet install.*/m.exec(
+  blockOf("fleets/large-fleets", "each empty member"),
+);
 /** An empty member that says this can be elected without the member that has the data. */
 const EXPECTS_TWO = /Adjusting JetStream expected peer set size to 2/;
 const options = { skip: skipWithout(natsServer) };

@@ -1,4 +1,4 @@
-/** The first seven rows of "A stolen device login" in docs/security.md, with the victim at the same front and at another. */
+/** The first seven rows of "A stolen device login" in docs/server/security.md, with the victim at the same front and at another. */
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";

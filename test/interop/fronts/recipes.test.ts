@@ -24,7 +24,7 @@ test("the recipes work with fronts", { skip: skipWithout(natsServer) }, async (t
   const machines = [...members, ...fronts];
   const endFlow = fleet.flow();
   const follow = async (words: string): Promise<void> => {
-    for (const line of blockOf("fleet-recipes", words).trim().split("\n"))
+    for (const line of blockOf("fleets/fleet-recipes", words).trim().split("\n"))
       if (line.startsWith("sudo")) await installInTurn(fleet, machines);
       else await fleet.run(line);
   };
@@ -49,7 +49,7 @@ test("the recipes work with fronts", { skip: skipWithout(natsServer) }, async (t
   await t.test("a device reaches each front over WebSocket, from front.conf", async () => {
     const [wss, blocked] = await reservePorts(2);
     // The fronts share this machine, so each takes only its own address.
-    const block = blockOf("fleet-recipes", "websocket {").replace(
+    const block = blockOf("fleets/fleet-recipes", "websocket {").replace(
       "443",
       `${wss}, host: $INTERFACE`,
     );

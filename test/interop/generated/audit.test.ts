@@ -71,7 +71,7 @@ for (const kind of [frondServer, natsServer])
           "frond --context acme-backend fleet audit --since 1h --repair",
           /cannot ask for a repair/,
         );
-        const [repair = "", check = ""] = blockOf("fleet-recipes", "--repair").split("\n");
+        const [repair = "", check = ""] = blockOf("fleets/fleet-recipes", "--repair").split("\n");
         site.refuses(repair, /40 missing at the hub\n.*sends 40 readings again/);
         site.shell(repair);
         await until("a complete record", () => site.shell(check).code === 0);

@@ -10,7 +10,7 @@ import { blockOf } from "./manual.ts";
 import { reload, Site, stop } from "./site.ts";
 
 const PLAIN = "jetstream { domain: device }";
-const MIRROR = blockOf("fleet-recipes", "mirror { name: setpoints");
+const MIRROR = blockOf("fleets/fleet-recipes", "mirror { name: setpoints");
 
 /** Enough for the origin to wait for flow control. */
 const BULK = { keys: 60, bytes: 500_000 };
@@ -42,7 +42,7 @@ for (const kind of [frondServer, natsServer])
       match(site.shell(doctor).text, /lacks the permissions for the mirror KV_setpoints/);
 
       const install = "frond fleet install acme/hubs/localhost.tar --dir hub";
-      site.run(blockOf("fleet-recipes", "kv add setpoints").replace(/sudo .*/, install));
+      site.run(blockOf("fleets/fleet-recipes", "kv add setpoints").replace(/sudo .*/, install));
       await reload(hub);
       const put = (value: string) => site.run(`nats --context acme kv put setpoints max ${value}`);
       const office = await site.connect();
@@ -54,7 +54,9 @@ for (const kind of [frondServer, natsServer])
       put("18");
       site.run("frond fleet push acme '*'");
       equal(/lacks the permissions/.test(site.shell(doctor).text), false);
-      const [read = "", call = ""] = blockOf("fleet-recipes", "kv get setpoints").split("\n");
+      const [read = "", call = ""] = blockOf("fleets/fleet-recipes", "kv get setpoints").split(
+        "\n",
+      );
       const onDevice = (line: string) =>
         site.shell(`NATS_URL=127.0.0.1:${site.ports.devicePort} NATS_TIMEOUT=5s ${line}`).text;
       const reads = (value: string) =>
@@ -74,7 +76,7 @@ for (const kind of [frondServer, natsServer])
       put("21");
       put("23");
       await reads("23");
-      const recreate = blockOf("fleet-recipes", "frond.mirror").replace("--no-wait", "");
+      const recreate = blockOf("fleets/fleet-recipes", "frond.mirror").replace("--no-wait", "");
       await stop(hub);
       rmSync(data, { recursive: true });
       cpSync(copy, data, { recursive: true });
@@ -120,7 +122,7 @@ test("keys edit keeps what a device needs, and the stream drops an MQTT 5 sensor
   site.install("pump-1");
   await site.start("pump-1");
   const [, name = "", id = ""] =
-    /user-property (\S+) (\S+)/.exec(blockOf("once", "mosquitto_pub")) ?? [];
+    /user-property (\S+) (\S+)/.exec(blockOf("links/once", "mosquitto_pub")) ?? [];
   const sensor = await connectAsync({
     port: site.ports.deviceMqttPort,
     host: "127.0.0.1",

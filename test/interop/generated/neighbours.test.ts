@@ -14,7 +14,7 @@ import { Site, stop } from "./site.ts";
 const [mosquitto, nginx] = [installed("mosquitto", "mosquitto"), installed("nginx", "nginx")];
 
 async function bridge(site: Site, port: number): Promise<void> {
-  const lines = blockOf("fleet-recipes", "connection frond").replace(
+  const lines = blockOf("fleets/fleet-recipes", "connection frond").replace(
     "1884",
     `${site.ports.deviceMqttPort}`,
   );
@@ -49,7 +49,7 @@ async function pages(site: Site, hub: Running, port: number, proxyPort: number):
     )
     .said(/Serving/);
   site.write("htpasswd", `ann:{SHA}${createHash("sha1").update("pw").digest("base64")}\n`);
-  const location = blockOf("fleet-recipes", "proxy_pass")
+  const location = blockOf("fleets/fleet-recipes", "proxy_pass")
     .replace("/etc/nginx/", "")
     .replace("proxy_params", "/etc/nginx/proxy_params")
     .replace("8223", `${port}`);
@@ -83,7 +83,11 @@ async function pages(site: Site, hub: Running, port: number, proxyPort: number):
 test("the recipes for a fleet's neighbours work as printed", async (t) => {
   const site = await Site.create(t);
   const [wss = 0, blocked, broker = 0, serve = 0, proxy = 0] = await reservePorts(5);
-  site.edit("acme/hub.conf", /$/, blockOf("fleet-recipes", "websocket {").replace("443", `${wss}`));
+  site.edit(
+    "acme/hub.conf",
+    /$/,
+    blockOf("fleets/fleet-recipes", "websocket {").replace("443", `${wss}`),
+  );
   site.edit(
     "acme/device.conf",
     /urls: .*/,

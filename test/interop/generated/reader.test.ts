@@ -73,7 +73,7 @@ async function reads(site: Site, office: NatsConnection): Promise<void> {
   symlinkSync(repoPath("node_modules"), join(site.dir, "node_modules"));
   site.write(
     "backend.mjs",
-    blockOf("fleet-recipes", "consumers.add").replace(
+    blockOf("fleets/fleet-recipes", "consumers.add").replace(
       "hub.example.com",
       `localhost:${site.ports.port}`,
     ),
@@ -165,7 +165,9 @@ for (const kind of [frondServer, natsServer])
       site.refuses("frond fleet issue acme --reader backend", /cannot limit.*--force/);
       site.run("test ! -e acme/readers; frond fleet issue acme --reader backend --force");
     }
-    site.run(`frond fleet issue acme pump-1\n${blockOf("fleet-recipes", "--reader backend")}`);
+    site.run(
+      `frond fleet issue acme pump-1\n${blockOf("fleets/fleet-recipes", "--reader backend")}`,
+    );
     const [office, reader] = [await logIn(t, site, "acme"), await logIn(t, site, "acme-backend")];
     for (let i = 0; i < 4999; i++) office.publish("telemetry.pump-1.level", `${i}`);
     await office.request("telemetry.pump-1.level", "4999", PATIENT);

@@ -1,4 +1,4 @@
-/** Follows the recipes of docs/fleet-recipes.md that change keys and addresses, while the device sleeps. */
+/** Follows the recipes of docs/fleets/fleet-recipes.md that change keys and addresses, while the device sleeps. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { frondServer, natsCli, natsServer, skipWithout } from "../servers.ts";
 import { Site, stop } from "./site.ts";
 import { repoUrl } from "../../support/root.ts";
 
-const PAGE = readFileSync(repoUrl("docs/fleet-recipes.md"), "utf8");
+const PAGE = readFileSync(repoUrl("docs/fleets/fleet-recipes.md"), "utf8");
 const [OLD, NEW] = ["127.0.0.1", "127.0.0.2"];
 
 function linesOf(words: string): string[] {

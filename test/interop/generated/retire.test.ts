@@ -18,9 +18,9 @@ test("a retired device leaves the hub's metrics, and an offline one stays", asyn
     await stop(device);
     await site.lists(name, { state: "offline" });
   }
-  const [atOffice] = blockOf("fleet-setup", "acme fleet forget").split("\n");
+  const [atOffice] = blockOf("fleets/fleet-setup", "acme fleet forget").split("\n");
   site.run(`frond fleet revoke acme pump-1; ${atOffice}`);
-  const atHub = blockOf("fleet-setup", "sudo frond fleet forget");
+  const atHub = blockOf("fleets/fleet-setup", "sudo frond fleet forget");
   site.run(`cd hub; ${atHub.replaceAll(/sudo |\/etc\/frond\//g, "")}`);
   const response = await fetch(`http://127.0.0.1:${site.ports.monitorPort}/metrics`);
   const series = samplesOf(await response.text()).named("frond_device_up");
@@ -50,7 +50,7 @@ for (const kind of [frondServer, natsServer])
       await site.api("STREAM.UPDATE.READINGS", { ...config, max_msgs: 1, discard: "new" });
       await site.publish("tank", "1", "2", "3");
       await site.stored(1);
-      const drainAndRevoke = blockOf("fleet-setup", "&& frond fleet revoke");
+      const drainAndRevoke = blockOf("fleets/fleet-setup", "&& frond fleet revoke");
       match(site.shell(drainAndRevoke).text, /waiting/);
       await site.lists("pump-1", { state: "online" });
       await site.api("STREAM.UPDATE.READINGS", config);

@@ -81,7 +81,7 @@ async function storeLamps(site: Site): Promise<number> {
 }
 
 const cronJobs = (word: string): string[] =>
-  [...blockOf("fleet-recipes", word).matchAll(/^(?:[\d*]\S* ){5}(.*)/gm)].map(
+  [...blockOf("fleets/fleet-recipes", word).matchAll(/^(?:[\d*]\S* ){5}(.*)/gm)].map(
     ([, job = ""]) => job,
   );
 

@@ -6,7 +6,7 @@ import { slowTest } from "../../support/slow.ts";
 import { MINUTE, SECOND, Site } from "./site.ts";
 import { run } from "./virtual-time.ts";
 
-const PAGE = readFileSync(repoUrl("docs/spool-reference.md"), "utf8");
+const PAGE = readFileSync(repoUrl("docs/links/spool-reference.md"), "utf8");
 const REMEDY = /^latest: .*vibration.*/m.exec(PAGE)?.[0] ?? "";
 
 for (const [remedy, survivors] of [

@@ -1,4 +1,4 @@
-/** Checks each row of the table "What a fault costs" in docs/link-reference.md below a cluster. */
+/** Checks each row of the table "What a fault costs" in docs/links/link-reference.md below a cluster. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { FrondServer } from "../../../src/server/server.ts";

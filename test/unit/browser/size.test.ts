@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { repoUrl } from "../../support/root.ts";
 
-/** The target in docs/api-reference.md. */
+/** The target in docs/library/api-reference.md. */
 const MAX_GZIPPED_BYTES = 140_000;
 
 test("a page loads no code that only a server needs", async () => {

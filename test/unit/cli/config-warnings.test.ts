@@ -76,7 +76,8 @@ const debianWith = (lines: string) =>
 test("the Debian file serves MQTT with the lines of the manual, or those that the log advises", async (t) => {
   const off = ServerProcess.start(t, [], debianWith("mqtt {}\n"));
   const [, needs = ""] = await off.logged(/MQTT is off: it needs (.*), or --mqtt/);
-  const [, manual = ""] = /```\w*\n([^`]*^mqtt \{[^`]*)```/m.exec(textOf("docs/mqtt.md")) ?? [];
+  const [, manual = ""] =
+    /```\w*\n([^`]*^mqtt \{[^`]*)```/m.exec(textOf("docs/server/mqtt.md")) ?? [];
   for (const lines of [manual, needs.replace(" and ", "\n")]) {
     const server = ServerProcess.start(t, [], debianWith(lines));
     await server.ready();

@@ -168,7 +168,7 @@ test("the check finds an open port and an invalid option, in a block and in a co
 
 for (const page of PAGES) {
   const printed = configurationsOf(textOf(page));
-  const texts = page === "docs/fleets.md" ? withSensorSteps(printed) : printed;
+  const texts = page === "docs/fleets/fleets.md" ? withSensorSteps(printed) : printed;
   if (texts.length > 0) test(`the configurations of ${page}`, () => check(page, texts));
 }
 

@@ -6,7 +6,7 @@ import { describeOptions } from "../../../src/config/index.ts";
 import { slowTest } from "../../support/slow.ts";
 import { repoPath } from "../../support/root.ts";
 
-slowTest("docs/config.md is current", () => {
+slowTest("docs/reference/config.md is current", () => {
   // Tests run from `dist`, three folders below the root.
   const script = repoPath("scripts/generate/docs.mjs");
   assert.ok(existsSync(script));

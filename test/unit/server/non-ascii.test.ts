@@ -138,7 +138,7 @@ const MAPPINGS = {
 const mapped = (more: object): StartOptions =>
   accounts({ A: { users: [user("a"), user("b")], ...more } });
 
-/** By option, as `docs/config.md` names them. */
+/** By option, as `docs/reference/config.md` names them. */
 const CASES: Readonly<Record<string, Case>> = {
   "cluster.permissions": {
     options: {

@@ -126,7 +126,7 @@ const acceptLoss = <L>(schema: Schema<Partial<L>>) =>
   row<Partial<L>>(
     block(schema),
     {},
-    "Repeats each limit to which an existing one may be [lowered](declared-streams.md#lowering-a-limit).",
+    "Repeats each limit to which an existing one may be [lowered](docs/server/declared-streams.md#lowering-a-limit).",
   );
 
 const COMMON = {

@@ -38,7 +38,7 @@ const plant = new Plant(root);
 
 /** Whether the manual's table has this fault. Its first column names paths below `store_dir`. */
 function mayStopAStart({ path, error }: Fault): boolean {
-  const page = readFileSync(repoPath("docs/operations.md"), "utf8");
+  const page = readFileSync(repoPath("docs/operating/operations.md"), "utf8");
   const table = /^## What stops a start\n(.*?)^## /ms.exec(page)?.[1] ?? "";
   const faults = [...table.matchAll(/^\|([^|]*)\|/gm)].map(([, cell]) => cell).join();
   if (/^pump\/(spool|queue)/.test(path))

@@ -1,7 +1,7 @@
 /**
  * One rule over generated histories: an open link has no access that a new login with its credentials
  * would lack, and withdrawn access does not return by itself. Links that lose no right must stay.
- * The models allow only the exceptions in `docs/security.md`.
+ * The models allow only the exceptions in `docs/server/security.md`.
  */
 import { test, type TestContext } from "node:test";
 import { Random } from "../../../../src/testing/simulator/random.ts";

@@ -1,4 +1,4 @@
-/** What outlives a withdrawal according to `docs/security.md`, and the remedies that it names. */
+/** What outlives a withdrawal according to `docs/server/security.md`, and the remedies that it names. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { headers } from "@nats-io/nats-core";

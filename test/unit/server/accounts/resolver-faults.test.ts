@@ -44,7 +44,7 @@ const FILES = {
   "deletions.json": `{"version":1,"accounts":{"${REMOVED.key.public}":${NOW - 150}}}`,
 };
 
-/** The only faults that may stop a start. docs/operations.md lists them. */
+/** The only faults that may stop a start. docs/operating/operations.md lists them. */
 const STOPS = ["stat .", "readdir .", "stat deletions.json", "readFile deletions.json"];
 
 function folder(): string {

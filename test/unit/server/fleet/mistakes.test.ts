@@ -40,7 +40,7 @@ test("isolate has a warning only on a server between leaf nodes and a hub", () =
 test("the refusal of JetStream in a cluster tells a hub to stay on nats-server", () => {
   match(
     validateOptions(load(`server_name: a, jetstream {}${CLUSTER}`).options).join(),
-    /stay on nats-server.*docs\/fleets\.md/,
+    /stay on nats-server.*docs\/fleets\/fleets\.md/,
   );
 });
 

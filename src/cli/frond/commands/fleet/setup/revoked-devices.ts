@@ -55,7 +55,7 @@ async function report(
   const reports = await readStatuses(api, devices);
   for (const name of devices) outLine(backlogText(name, reports.get(name), clockOf(stream)()));
   outLine(
-    "Waiting readings, and any that were made since, stay on a revoked device. To get them, see docs/fleet-setup.md#retire-a-device",
+    "Waiting readings, and any that were made since, stay on a revoked device. To get them, see docs/fleets/fleet-setup.md#retire-a-device",
   );
 }
 

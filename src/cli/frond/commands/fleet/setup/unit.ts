@@ -65,7 +65,7 @@ export class ServerUnit implements Service {
     const user = systemUser(name);
     if (user === null)
       throw new CliError(
-        `this machine has no user ${name}. Install Frond's Debian package or its unit first (see docs/deployment.md), ${OR_FOLDER}`,
+        `this machine has no user ${name}. Install Frond's Debian package or its unit first (see docs/operating/deployment.md), ${OR_FOLDER}`,
       );
     this.name = usesNats ? "nats-server" : "frond";
     const [dir, state] = [`/etc/${name}`, `/var/lib/${name}`];

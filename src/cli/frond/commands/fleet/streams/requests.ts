@@ -35,7 +35,7 @@ const PROGRESS_INTERVAL = 500;
 const ADVICE_DELAY = 2000;
 /** It suggests no repeat, because a program may be at work on the request, or may get both later. */
 const QUEUED_NOTE =
-  "A queued request waits for a program to subscribe and answer, and that program may already have it. For programs that never answer, see docs/fleet-reference.md#sending-and-cancelling";
+  "A queued request waits for a program to subscribe and answer, and that program may already have it. For programs that never answer, see docs/fleets/fleet-reference.md#sending-and-cancelling";
 const MAX_NAMED_DEVICES = 5;
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
