@@ -5,7 +5,18 @@ export interface Plan {
   readonly price: string;
   readonly default: boolean;
   readonly email: string;
-  readonly limits: Readonly<Record<"conn" | "leaf" | "subs" | "data" | "payload", number>>;
+  readonly limits: Readonly<
+    Record<
+      "conn" | "leaf" | "subs" | "data" | "payload" | "disk_storage" | "mem_storage" | "streams",
+      number
+    >
+  >;
+}
+
+export interface Plans {
+  readonly plans: readonly Plan[];
+  /** The servers' own limit on a message, or null if the service does not know it yet. */
+  readonly max_payload: number | null;
 }
 
 export interface Account {
@@ -25,7 +36,7 @@ export interface Usage extends Readonly<
 
 export type Service = Readonly<Record<"client_url" | "leaf_url" | "install_hint", string>>;
 
-/** Sends a GET, or a POST if there is a body. Throws the service's message if it refuses. */
+/** Sends a GET, or a POST if there is a body. A refusal throws the service's message, with its code as the cause. */
 export async function request<T>(
   path: string,
   { body, proof }: { body?: object; proof?: string } = {},
@@ -41,9 +52,13 @@ export async function request<T>(
     throw new Error("the service does not answer. Try again later");
   });
   // A proxy's error page is not JSON.
-  const json = (await answer.json().catch(() => null)) as { error?: { message?: string } } | null;
+  const json = (await answer.json().catch(() => null)) as {
+    error?: { message?: string; code?: string };
+  } | null;
   if (answer.ok && json !== null) return json as T;
-  throw new Error(json?.error?.message ?? `the service does not answer (HTTP ${answer.status})`);
+  throw new Error(json?.error?.message ?? `the service does not answer (HTTP ${answer.status})`, {
+    cause: json?.error?.code,
+  });
 }
 
 export const OPERATOR_URL = new URL("jwt/v1/operator", location.href).href;

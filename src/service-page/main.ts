@@ -5,6 +5,7 @@ import {
   OPERATOR_URL,
   operatorName,
   type Plan,
+  type Plans,
   request,
   type Service,
   type Usage,
@@ -57,13 +58,32 @@ function onSubmit(id: string, work: () => Promise<void>): void {
   });
 }
 
-function planItem({ name, price, limits, ...plan }: Plan): HTMLElement {
+/** The lower of the plan's limit and the servers' limit applies. */
+function largestMessage(ofPlan: number, ofServers: number | null): string {
+  if (ofPlan >= 0) return limit(Math.min(ofPlan, ofServers ?? ofPlan), decimalBytes);
+  return ofServers === null ? "the servers' limit" : decimalBytes(ofServers);
+}
+
+function storageRows({
+  disk_storage: disk,
+  mem_storage: memory,
+  streams,
+}: Plan["limits"]): [string, string][] {
+  const rows: [string, string][] = [];
+  if (disk !== 0 || memory === 0) rows.push(["Disk for streams", limit(disk, decimalBytes)]);
+  if (memory !== 0) rows.push(["Memory for streams", limit(memory, decimalBytes)]);
+  if (streams > 0 && (disk !== 0 || memory !== 0)) rows.push(["Streams", String(streams)]);
+  return rows;
+}
+
+function planItem({ name, price, limits, ...plan }: Plan, maxPayload: number | null): HTMLElement {
   const allowed = facts([
     ["Connections", limit(limits.conn)],
     ["Leaf nodes", limit(limits.leaf)],
     ["Subscriptions", limit(limits.subs)],
     ["Data a month", limit(limits.data, decimalBytes)],
-    ["Largest message", limit(limits.payload, decimalBytes)],
+    ["Largest message", largestMessage(limits.payload, maxPayload)],
+    ...storageRows(limits),
   ]);
   const item = make("li", make("h3", name), paragraph("price", price), allowed);
   const notes = [];
@@ -74,8 +94,8 @@ function planItem({ name, price, limits, ...plan }: Plan): HTMLElement {
 }
 
 async function showPlans(): Promise<void> {
-  const { plans } = await request<{ plans: Plan[] }>("plans");
-  byId("plans").replaceChildren(...plans.map(planItem));
+  const { plans, max_payload } = await request<Plans>("plans");
+  byId("plans").replaceChildren(...plans.map((plan) => planItem(plan, max_payload)));
 }
 
 async function showOperatorName(): Promise<string> {
@@ -179,11 +199,17 @@ function offerConfirmation(): void {
   // Others could read the secret in the address bar. A reload finds it in the history's state.
   history.replaceState(token, "", location.pathname);
   byId("home").hidden = byId("lead").hidden = true;
-  byId("verify").hidden = false;
+  byId("verify").hidden = byId("back").hidden = false;
   const confirm = async (): Promise<void> => {
-    const { name, account, plan } = await request<Account>("verify", { body: { token } });
+    const outcome = await request<Account>("verify", { body: { token } }).then(
+      ({ name, account, plan }) => `The plan of ${name || account} is now ${plan}`,
+      (error: unknown) => {
+        if ((error as Error).cause !== "CONFIRMED") throw error;
+        return (error as Error).message;
+      },
+    );
     byId("verify").hidden = true;
-    say(`The plan of ${name || account} is now ${plan}. Run nsc pull to get its limits.`);
+    say(`${outcome}. Run nsc pull to get its limits.`);
   };
   byId("confirm").addEventListener("click", () => void attempt(byId("confirm"), confirm));
 }

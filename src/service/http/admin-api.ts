@@ -19,6 +19,7 @@ export async function answerAdmin(
     const { pending, ...rest } = row;
     return {
       ...rest,
+      confirmed: undefined,
       pending: pending && { plan: pending.plan, email: pending.email },
       limits: registry.limitsOf(row),
       usage: meter.of(row.account),

@@ -20,6 +20,7 @@ h1 { margin: 0; font-size: clamp(2.2rem, 8vw, 3.4rem); line-height: 1.1; letter-
 h2 { margin: 0 0 1.25rem; font-size: 1.35rem; letter-spacing: -0.01em; }
 h3 { margin: 0; font-size: 1.1rem; }
 p { margin: 0 0 0.5rem; }
+a { color: var(--accent); }
 .lead { margin-top: 1rem; max-width: 34rem; color: var(--soft); font-size: 1.15rem; }
 section { margin-top: 3.5rem; }
 .steps { margin: 0; padding: 0; list-style: none; counter-reset: step; display: grid; gap: 1.25rem; }

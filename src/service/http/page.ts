@@ -49,7 +49,7 @@ const BODY = `<header>
     <form id="ask">
       <label for="id">Public key of the account</label>
       <div class="row">
-        <input id="id" required pattern="A[A-Z2-7]{55,110}" autocomplete="off" autocapitalize="characters" spellcheck="false" placeholder="A…" aria-describedby="id-hint" title="56 characters that begin with A">
+        <input id="id" required pattern="\\s*A[A-Z2-7]{55,110}\\s*" autocomplete="off" autocapitalize="characters" spellcheck="false" placeholder="A…" aria-describedby="id-hint" title="56 characters that begin with A">
         <button>Continue</button>
       </div>
       <p class="note" id="id-hint"><kbd>nsc describe account</kbd> shows it as Account ID.</p>
@@ -72,7 +72,8 @@ const BODY = `<header>
     <button id="confirm">Confirm</button>
   </section>
 </main>
-<p id="message" role="status" aria-live="polite"></p>`;
+<p id="message" role="status" aria-live="polite"></p>
+<p id="back" hidden><a href="./">Go to the plans and your account</a></p>`;
 
 const PAGE = `<!doctype html>
 <html lang="en">

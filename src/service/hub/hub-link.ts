@@ -65,6 +65,8 @@ const STATS_WITHIN: Millis = 1000;
 export class HubLink {
   /** Whether the hub had no cluster at the last connect. False before the first. */
   isSingle = false;
+  /** The `max_payload` that the hub announced at the last connect. Null before the first. */
+  maxPayload: number | null = null;
   readonly #deps: HubDeps;
   /** Null while disconnected. */
   #hub: HubRequests | null = null;
@@ -140,6 +142,7 @@ export class HubLink {
         const connection = await this.#deps.connect();
         const hub = (this.#hub = new HubRequests(connection));
         this.isSingle = !connection.info?.cluster;
+        this.maxPayload = connection.info?.max_payload ?? null;
         this.#deps.log("debug", "The service is connected to the hub");
         [wait, hasWarned] = [RETRY_FIRST, false];
         if (signal.aborted) await connection.close();

@@ -63,6 +63,7 @@ export class PlanChanges {
       return this.#registry.change(account, account, "plan", () => ({
         plan: plan.name,
         pending: null,
+        confirmed: undefined,
       }));
     });
   }
@@ -78,30 +79,33 @@ export class PlanChanges {
     );
     if (account === "") throw wrong;
     return this.#mutex.take(account, async () => {
-      const row = this.#find(account, secret);
-      if (row?.pending === null || row?.pending === undefined) throw wrong;
-      const { plan: planName, email } = row.pending;
+      const row = this.#find(account);
+      if (this.#isHashOf(secret, row?.confirmed))
+        throw new Refusal(400, "CONFIRMED", "already confirmed: this link has changed the plan");
+      if (!row?.pending || !this.#isHashOf(secret, row.pending.token)) throw wrong;
+      const { plan: planName, email, token: confirmed, expires } = row.pending;
+      if (expires * 1000 <= this.#deps.crypto.now()) throw wrong;
       const plan = this.#registry.plan(planName);
       await this.#approve("changing", row, plan, email);
       return this.#registry.change(account, account, "plan", () => ({
         plan: plan.name,
         email,
         pending: null,
+        confirmed,
       }));
     });
   }
 
-  #find(account: string, secret: string): AccountRow | null {
-    let row: AccountRow;
+  #find(account: string): AccountRow | null {
     try {
-      row = this.#registry.known(account);
+      return this.#registry.known(account);
     } catch {
       return null;
     }
-    const { crypto } = this.#deps;
-    const { token, expires } = row.pending ?? { token: "", expires: 0 };
-    const right = crypto.timingSafeEqual(utf8Bytes(token), utf8Bytes(this.#hash(secret)));
-    return right && expires * 1000 > crypto.now() ? row : null;
+  }
+
+  #isHashOf(secret: string, hash = ""): boolean {
+    return this.#deps.crypto.timingSafeEqual(utf8Bytes(hash), utf8Bytes(this.#hash(secret)));
   }
 
   async #verifyFirst(row: AccountRow, plan: Plan, email: string): Promise<AccountRow> {
@@ -131,7 +135,10 @@ export class PlanChanges {
     }
     const expires = Math.floor(crypto.now() / 1000) + VERIFY_WITHIN;
     const pending = { plan: plan.name, email, token: this.#hash(secret), expires };
-    return this.#registry.change(account, account, "plan asked", () => ({ pending }));
+    return this.#registry.change(account, account, "plan asked", () => ({
+      pending,
+      confirmed: undefined,
+    }));
   }
 
   async #approve(

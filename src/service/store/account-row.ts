@@ -34,6 +34,8 @@ export interface AccountRow {
   /** `2026-12`: closed until that month ends, because its data is used up. */
   readonly blocked: string;
   readonly pending: PendingPlan | null;
+  /** SHA-256 of the secret in the mail that confirmed the last choice of a plan, if one did. */
+  readonly confirmed?: string | undefined;
   /** Why the operator suspended the account; absent or "" if no reason was given. */
   readonly reason?: string;
   /** The account's own key if that is an ML-DSA key. It is needed even when the token is lost. */

@@ -26,7 +26,11 @@ test(
     const rig = await Rig.start(t);
     const account = await rig.account("shop");
     await rig.admin("POST", `/${account.key}/suspend`, { reason: "<b>unpaid</b>" });
+    const team = "{ name: Team, limits { conns: 200, disk_storage: 10G } }";
+    await rig.reload((text) => text.replace(/plans:? *\[/, `$& ${team}\n`));
     const { page, faults, shows } = await open(t, rig.url);
+    await shows(/Team[^$]*Largest message\s+1 MB\s+Disk for streams\s+10 GB/);
+    await shows(/Developer[\s\S]*Largest message\s+4 kB\s+Disk for streams\s+none/);
     await shows(new RegExp(`nsc add operator -u ${rig.url}/jwt/v1/operator`));
     await shows(/Clients connect[^:]*nats:\/\/127\.0\.0\.1:\d+/);
     await shows(/credentials: ".*\/O\/my-account\/my-user\.creds"/);
@@ -34,7 +38,7 @@ test(
     const { remotes } = loadConfigText(nodeHost(), conf).options.leafnodes;
     equal(remotes[0]?.urls[0]?.text, (await rig.ask("GET", "/api/v1/service")).body["leaf_url"]);
     await shows(/Developer[\s\S]*Subscriptions\s+50[\s\S]*5 GB/);
-    await page.fill("#id", account.key);
+    await page.fill("#id", `  ${account.key} `);
     await page.click("text=Continue");
     await shows(/frond plan sign --account \S+ \S+ \S+/);
     const challenges = (await page.innerText("#sign span")).split(" ").slice(-2);
@@ -89,5 +93,12 @@ test(
     await shows(/The plan of shop is now Developer/);
     equal(await rig.planOf(account), "Developer");
     deepEqual(faults, []);
+
+    await page.reload();
+    await page.click("#confirm");
+    await shows(/Already confirmed/);
+    equal(await page.locator("#message.bad").count(), 0);
+    await page.getByRole("link", { name: "plans" }).click();
+    await shows(/Join with three commands/);
   },
 );

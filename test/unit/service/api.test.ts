@@ -85,10 +85,18 @@ slowTest(
     equal(await rig.planOf(a), "Free");
     equal((await rig.verify(second)).status, 200);
     equal(await rig.planOf(a), "Developer");
-    equal((await rig.verify(second)).status, 400);
+    await rig.stop();
+    await rig.startService();
+    const refusalOf = async (mail: string) => {
+      const { status, body } = await rig.verify(mail);
+      return [status, (body["error"] as { code: string }).code];
+    };
+    deepEqual(await refusalOf(second), [400, "CONFIRMED"]);
+    deepEqual(await refusalOf(first), [400, "BAD_TOKEN"]);
 
     // Another choice makes links void as well, and so does time.
     equal((await rig.edit(a, "Developer", "c@example.com")).status, 202);
+    deepEqual(await refusalOf(second), [400, "BAD_TOKEN"]);
     equal((await rig.edit(a, "Free")).status, 200);
     equal((await rig.verify(await mailOf(rig.dir, 3))).status, 400);
     equal(await rig.planOf(a), "Free");

@@ -64,3 +64,14 @@ slowTest("the owner of a suspended or deleted account is told so, with the reaso
   await rig.admin("POST", `/${account.key}/delete`);
   match((await rig.edit(account, "Free")).text, /deleted by the operator/);
 });
+
+test("the plans come with the hub's max_payload, and storage without JetStream is a warning", async (t) => {
+  const rig = await Rig.start(t);
+  const warnings = () => rig.lines.filter((line) => line.includes("Team grants storage")).length;
+  const team = "{ name: Team, limits { disk_storage: 10G } }";
+  await rig.reload((text) => `max_payload: 2000\n${text.replace("plans [", `$& ${team}\n`)}`);
+  equal((await rig.ask("GET", "/api/v1/plans")).body["max_payload"], 2000);
+  equal(warnings(), 1);
+  await rig.reload((text) => text.replace("# jetstream {", "jetstream {"));
+  equal(warnings(), 1);
+});
