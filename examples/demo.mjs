@@ -2,51 +2,94 @@
  * A hub and a leaf node in this process. A service at the hub answers a request through the leaf.
  * Then the link is cut, messages are published, and they arrive after it returns. Last, a device
  * answers a request that was sent while it was off. The servers stay up until Ctrl-C. `npm run demo`
+ * `npm run demo -- --help` lists the flags that choose other ports.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import { connect } from "@nats-io/transport-node";
 import { StartError, startServer } from "frond";
 import { FleetManager } from "frond/fleet";
 
+const USAGE = `Usage: npm run demo -- [--FLAG PORT]...
+
+  --hub-port       The hub's port for clients (4222, or a free port if that is taken)
+  --link-port      The hub's port for leaf nodes (7422, or a free port if that is taken)
+  --leaf-port      The leaf's port for clients (4111, or a free port if that is taken)
+  --http-port      The leaf's port for the dashboard (a free port)`;
+
+/**
+ * @param {string} text
+ * @returns {never}
+ */
+function fail(text) {
+  console.error(text);
+  process.exit(1);
+}
+
+/** The ports that the command line names, by flag. */
+function chosenPorts() {
+  const port = /** @type {const} */ ({ type: "string" });
+  const options = { "hub-port": port, "link-port": port, "leaf-port": port, "http-port": port };
+  try {
+    const { help, ...given } = parseArgs({
+      options: { ...options, help: { type: "boolean" } },
+    }).values;
+    if (help) {
+      console.log(USAGE);
+      process.exit(0);
+    }
+    return new Map(
+      Object.entries(given).map(([flag, text]) => {
+        if (/^[1-9]\d*$/.test(text) && Number(text) < 65_536) return [flag, Number(text)];
+        throw new Error(`--${flag} must be a port from 1 to 65535, not "${text}"`);
+      }),
+    );
+  } catch (error) {
+    return fail(`${/** @type {Error} */ (error).message}\n\n${USAGE}`);
+  }
+}
+
+const ports = chosenPorts();
 const token = "s3cr3t";
 const storeDir = mkdtempSync(join(tmpdir(), "frond-demo-"));
 process.once("exit", () => rmSync(storeDir, { recursive: true, force: true }));
 
 /**
- * On its usual port, or on any free one where that is taken.
- * @param {import("frond").StartOptions} options
+ * Starts a server on its usual ports, or on free ones if one is taken. A chosen port is never replaced.
+ * @param {(port: (flag: string, usual: number) => number) => import("frond").StartOptions} optionsWith
+ * @returns {Promise<import("frond").Server>}
  */
-async function start(options, anyLeafPort = {}) {
+async function start(optionsWith, isUsual = true) {
+  const options = optionsWith((flag, usual) => ports.get(flag) ?? (isUsual ? usual : -1));
   try {
     return await startServer({ host: "127.0.0.1", ...options });
   } catch (error) {
-    if (!(error instanceof StartError && error.code === "PORT_IN_USE")) throw error;
-    return startServer({ host: "127.0.0.1", ...options, port: -1, ...anyLeafPort });
+    if (!(error instanceof StartError)) throw error;
+    return isUsual && error.code === "PORT_IN_USE"
+      ? start(optionsWith, false)
+      : fail(error.message);
   }
 }
 
-const hub = await start(
-  {
-    port: 4222,
-    serverName: "demo-hub",
-    leafnodes: { port: 7422 },
-    authorization: { token },
-    jetstream: { storeDir },
-  },
-  { leafnodes: { port: -1 } },
-);
+const hub = await start((port) => ({
+  port: port("hub-port", 4222),
+  serverName: "demo-hub",
+  leafnodes: { port: port("link-port", 7422) },
+  authorization: { token },
+  jetstream: { storeDir },
+}));
 const service = await connect({ servers: hub.clientUrl, token });
 service.subscribe("q", { callback: (_error, message) => void message.respond("42") });
 await service.flush();
 
 const url = hub.leafUrl.replace("nats://", `nats://${token}@`);
-const leaf = await start({
-  port: 4111,
+const leaf = await start((port) => ({
+  port: port("leaf-port", 4111),
   serverName: "demo-leaf",
-  httpPort: -1,
+  httpPort: port("http-port", -1),
   ui: { token, keepHistory: true },
   leafnodes: {
     remotes: [
@@ -57,7 +100,7 @@ const leaf = await start({
       },
     ],
   },
-});
+}));
 await leaf.ready({ links: true });
 
 const client = await connect({ servers: leaf.clientUrl });
@@ -131,7 +174,7 @@ Try, in other terminals in this folder:
   node dist/bin/frond.js --server ${leaf.clientUrl} publish orders.new "made at the leaf"
   node dist/bin/frond.js --server ${hubUrl} fleet request pump-1 valve close
 
-Ctrl-C ends it.`);
+Ctrl-C ends it. For other ports, see: npm run demo -- --help`);
 
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.once(signal, async () => {

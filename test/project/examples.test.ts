@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { ROOT } from "./tree.ts";
+import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 
 const LIMIT = 300_000;
@@ -118,7 +119,9 @@ slowTest("test-with-frond.mjs: its tests pass", () => {
 });
 
 test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and ends at Ctrl-C", async (t) => {
-  const demo = spawn(process.execPath, ["examples/demo.mjs"], {
+  const ports = await reservePorts(4);
+  const flags = ["hub", "link", "leaf", "http"].map((name, i) => `--${name}-port=${ports[i]}`);
+  const demo = spawn(process.execPath, ["examples/demo.mjs", ...flags], {
     cwd: ROOT,
     stdio: ["ignore", "pipe", "inherit"],
   });
@@ -141,7 +144,17 @@ test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and e
   const leaf = lines
     .map((line) => /^ {2}leaf +(\S+)/.exec(line)?.[1])
     .find((url) => url !== undefined);
-  match(leaf ?? "", /^nats:\/\/127\.0\.0\.1:\d+$/);
+  equal(leaf, `nats://127.0.0.1:${ports[2]}`);
+  match(lines.join("\n"), new RegExp(`hub .*:${ports[0]}\\n[^]*:${ports[3]}/ui/`));
+  for (const [args, error] of [
+    [[`--hub-port=${ports[1]}`, `--link-port=${ports[0]}`], /in use/],
+    [["--hub-port=x"], /--hub-port must be a port/],
+  ] as const) {
+    const options = { cwd: ROOT, encoding: "utf8", timeout: LIMIT } as const;
+    const refused = spawnSync(process.execPath, ["examples/demo.mjs", ...args], options);
+    equal(refused.status, 1);
+    match(refused.stderr, error);
+  }
   const asked = run(
     "dist/bin/frond.js",
     "--server",
