@@ -1,7 +1,8 @@
 /** The frame of the page: header, navigation, the state of the connection, and the current view. */
 import type { VNode } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import type { Status } from "../monitoring/dashboard/views.ts";
+import { useAddress } from "./address.ts";
 import { type Live, useView } from "./api.ts";
 import { Icon } from "./components/status.tsx";
 import { ThemeButton } from "./components/theme.tsx";
@@ -37,11 +38,7 @@ function useRoute(): {
   readonly path: string[];
   readonly link: string | null;
 } {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => addEventListener("hashchange", () => setHash(location.hash)), []);
-  const [, tab = "", ...parts] = hash.split("/");
-  // Unlike `decodeURIComponent`, this accepts a mistyped address.
-  const path = parts.map((part) => new URLSearchParams(`key=${part}`).get("key") ?? "");
+  const [tab = "", ...path] = useAddress().path;
   const link = tab === "link" ? (path[0] ?? "") : null;
   return { tab: Object.hasOwn(TABS, tab) ? tab : "", path, link };
 }

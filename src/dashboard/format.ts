@@ -1,20 +1,12 @@
 /** Formats numbers, sizes and times for the page. */
 import { sizeText } from "../core/bytes/size.ts";
 import { counted } from "../core/bytes/words.ts";
-import type { SpoolSize, TopologyNode } from "../monitoring/dashboard/views.ts";
+import type { SpoolSize } from "../monitoring/dashboard/views.ts";
 
+export { KIND_NAMES } from "../monitoring/dashboard/views.ts";
 export { roughDuration as duration } from "../monitoring/link-status.ts";
 
 export const NONE = "–";
-
-export const KIND_NAMES: Readonly<Record<TopologyNode["kind"], string>> = {
-  self: "This server",
-  remote: "Remote",
-  leaf: "Leaf node",
-  route: "Cluster member",
-  gateway: "Gateway",
-  member: "Server",
-};
 
 const WHOLE = new Intl.NumberFormat("en");
 const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });

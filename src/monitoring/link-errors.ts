@@ -1,5 +1,5 @@
 /** Says in plain words why a remote's attempt failed or its link ended. */
-import type { DialCause, DialFailure } from "../core/index.ts";
+import type { DialCause, DialFailure, Link, Millis } from "../core/index.ts";
 import { knownCause, shortCause } from "./link-status.ts";
 
 /** Why the last attempt failed or the last link ended. */
@@ -44,6 +44,23 @@ export function wrongPortAdvice(failure: DialFailure, isWebSocket: boolean): str
     return `the port closed the connection without a NATS greeting. The hub behind a balancer may be down. ${IF_HTTP}`;
   if (cause !== "http" && cause !== "protocol") return null;
   return `the port answered with something other than NATS. ${IF_HTTP}`;
+}
+
+/** The remedy if the TLS handshake broke off at a server whose greeting offered no TLS. Otherwise null. */
+export function missingTlsAdvice({ cause }: DialFailure, link: Link | null): string | null {
+  const info = link?.tls === null ? link.leaf?.pendingInfo : null;
+  if (!info || (cause !== "closed" && cause !== "timeout")) return null;
+  if (info.bool("tls_required") === true || info.bool("tls_available") === true) return null;
+  return `the port does not offer TLS. Check that it is ${LEAF_PORT}, and add tls to the hub's leafnodes block. For a link without encryption, use nats:// and no tls block on the remote`;
+}
+
+/** Why a remote is down now. It is "" if the link has been up or disabled since the last error. */
+export function outageError(remote: {
+  readonly lastError: string;
+  readonly lastErrorAt: Millis | null;
+  readonly changed: Millis;
+}): string {
+  return (remote.lastErrorAt ?? Infinity) < remote.changed ? "" : remote.lastError;
 }
 
 export function linkError({ cause, error }: DialFailure, advice: string | null): LinkError {

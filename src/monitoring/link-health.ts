@@ -226,6 +226,10 @@ function errorOf(entry: RemoteEntry | AcceptedEntry): LinkError | null {
   return { code, text: text ?? shortCause(detail), detail };
 }
 
+/** Whether the last error dates from before the link was last up or disabled, and so explains no outage. */
+export const isErrorOld = ({ last_error_at: at = "", changed }: RemoteEntry): boolean =>
+  Date.parse(at) < Date.parse(changed);
+
 function connectionOf(
   entry: RemoteEntry | AcceptedEntry,
   time: number,
@@ -244,9 +248,10 @@ function connectionOf(
   }
   if (entry.state === "disabled") return { level: "off", text: `Disabled for ${age}` };
   if (entry.state === "stopped") return { level: "off", text: `Stopped for ${age}` };
-  const error = errorOf(entry);
+  const error = isErrorOld(entry) ? null : errorOf(entry);
+  const isDue = error === null && Date.parse(entry.next_retry ?? "") <= Date.parse(now);
   const sentences = [`Down for ${age}${error === null ? "" : `: ${error.text}`}`];
-  if (entry.state !== "waiting") sentences.push("Connecting now");
+  if (entry.state !== "waiting" || isDue) sentences.push("Connecting now");
   else if (entry.next_retry !== undefined) {
     // Round up, so that a pending attempt is never "in 0 s".
     const wait = Math.max(1, Date.parse(entry.next_retry) - Date.parse(now)) + 999;

@@ -1,7 +1,7 @@
 /** A card with a live table that the server filters, sorts and pages. On a phone, rows become cards. */
 import { type ComponentChildren, Fragment, type VNode } from "preact";
-import { useState } from "preact/hooks";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
+import { adjust, useAddress } from "../address.ts";
 import type { Live } from "../api.ts";
 import { count, sentence } from "../format.ts";
 
@@ -27,9 +27,22 @@ export interface TableState {
   readonly change: (changes: Partial<TableQuery>) => void;
 }
 
-export function useTable(): TableState {
-  const [query, setQuery] = useState({ q: "", offset: 0, sort: "", descending: false });
-  return { query, change: (changes) => setQuery((old) => ({ ...old, offset: 0, ...changes })) };
+/** The state is in the address. A second table of a view needs a `prefix` for its settings. */
+export function useTable(prefix = ""): TableState {
+  const { setting } = useAddress();
+  const query = {
+    q: setting(`${prefix}q`),
+    offset: Number(/^\d{1,9}$/.exec(setting(`${prefix}offset`))?.[0] ?? 0),
+    sort: setting(`${prefix}sort`),
+    descending: setting(`${prefix}descending`) === "true",
+  };
+  const change: TableState["change"] = (changes) => {
+    const entries = Object.entries({ offset: 0, ...changes });
+    adjust(
+      Object.fromEntries(entries.map(([name, value]) => [prefix + name, String(value || "")])),
+    );
+  };
+  return { query, change };
 }
 
 interface TableProps<Row> {
@@ -134,11 +147,14 @@ function Heading<Row>({ column, state }: { column: Column<Row>; state: TableStat
 function Pager({ page, state }: { page: Paged<unknown>; state: TableState }): VNode {
   const { offset, pageSize, total, rows } = page;
   // `aria-disabled` keeps the focus on a button that has reached the last page.
-  const button = (label: string, to: number): VNode => (
-    <button aria-disabled={to < 0 || to >= total} onClick={() => state.change({ offset: to })}>
-      {label}
-    </button>
-  );
+  const button = (label: string, to: number): VNode => {
+    const exists = to >= 0 && to < total;
+    return (
+      <button aria-disabled={!exists} onClick={() => exists && state.change({ offset: to })}>
+        {label}
+      </button>
+    );
+  };
   return (
     <div class="pager">
       <span class="muted">

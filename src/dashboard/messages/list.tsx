@@ -1,14 +1,24 @@
 /** A card with a list of messages, and the form fields that the message views share. */
 import type { ComponentChildren, VNode } from "preact";
 import type { MessageRow } from "../../monitoring/dashboard/message-views.ts";
+import { useDraft } from "../address.ts";
 import type { Failure } from "../api.ts";
-import { sentence, size } from "../format.ts";
+import { State } from "../components/status.tsx";
+import { clockTime, sentence, size } from "../format.ts";
 import { formatPayload } from "./payload.ts";
+
+/** A time during which a live view did not receive messages. */
+export interface Gap {
+  readonly from: number;
+  readonly to: number;
+}
+
+export type ListRow = MessageRow | Gap;
 
 interface ListProps {
   readonly title: string;
   readonly note: string;
-  readonly rows: readonly MessageRow[] | undefined;
+  readonly rows: readonly ListRow[] | undefined;
   readonly failure: Failure | undefined;
   readonly empty: string;
   /** What precedes a row's sequence. Without it the sequence is not shown. */
@@ -40,11 +50,25 @@ export function MessageList({
       )}
       {!failure && !rows?.length && <p class="empty">{rows ? empty : "Loading…"}</p>}
       <ul class="messages">
-        {rows?.map((row) => (
-          <Item key={row.seq} row={row} number={numbered && `${numbered}${row.seq}`} />
-        ))}
+        {rows?.map((row) =>
+          "seq" in row ? (
+            <Item key={row.seq} row={row} number={numbered && `${numbered}${row.seq}`} />
+          ) : (
+            <GapItem key={`gap ${row.from}`} {...row} />
+          ),
+        )}
       </ul>
     </section>
+  );
+}
+
+function GapItem({ from, to }: Gap): VNode {
+  return (
+    <li>
+      <State level="warning">
+        {`The view was paused or interrupted from ${clockTime(from)} to ${clockTime(to)}, so messages may be missing here.`}
+      </State>
+    </li>
   );
 }
 
@@ -79,13 +103,16 @@ interface FieldProps {
   readonly placeholder?: string;
   readonly required?: boolean;
   readonly pattern?: string;
+  /** What the address has for this field. */
+  readonly value?: string;
 }
 
-export function Field({ label, ...input }: FieldProps): VNode {
+export function Field({ label, value = "", ...input }: FieldProps): VNode {
+  const [draft, edit] = useDraft(value);
   return (
     <label>
       {label}
-      <input {...input} autocapitalize="off" spellcheck={false} />
+      <input {...input} value={draft} onInput={edit} autocapitalize="off" spellcheck={false} />
     </label>
   );
 }

@@ -1,10 +1,8 @@
 /** The live view of a subject. */
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import type { MessageViews } from "../../monitoring/dashboard/message-views.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Failure } from "../api.ts";
-import { clockTime } from "../format.ts";
-import { Field, MessageList, submitted } from "./list.tsx";
+import { Field, type Gap, type ListRow, MessageList, submitted } from "./list.tsx";
 import { ask } from "./session.ts";
 
 const POLL_INTERVAL = 1000;
@@ -45,32 +43,47 @@ export function LiveSubject(): VNode {
   );
 }
 
+/** Adds a gap before the newest row, or extends the gap that is there. */
+function withGap(rows: readonly ListRow[], gap: Gap): readonly ListRow[] {
+  const [newest, ...older] = rows;
+  return newest && "to" in newest ? [{ ...newest, to: gap.to }, ...older] : [gap, ...rows];
+}
+
 function Watch({ subject, announce }: { subject: string; announce: boolean }): VNode {
   const [isPaused, setPaused] = useState(false);
-  const [seen, setSeen] = useState<
-    Partial<MessageViews["watch"]> & { failure?: Failure; gapAt?: number }
-  >({});
+  const [seen, setSeen] = useState<{
+    rows?: readonly ListRow[];
+    isSampled?: boolean;
+    failure?: Failure;
+  }>({});
+  /** When the last answer arrived. It outlasts a pause. */
+  const heardAt = useRef<number | null>(null);
   useEffect(() => {
     if (isPaused) return undefined;
     let timer = 0;
     let isCurrent = true;
-    let hasBegun = false;
+    // A pause ends the subscription, and a lost answer takes its messages with it.
+    let isUnbroken = false;
     const poll = async (): Promise<void> => {
       const result = document.hidden
         ? null
         : await ask("watch", { subject, announce: `${announce}` });
       if (!isCurrent) return;
       if (result !== null && "failure" in result) {
+        isUnbroken = false;
         setSeen((before) => ({ ...before, ...result }));
         // Each further attempt would log another violation.
         if ([400, 403].includes(result.failure.status)) return setPaused(true);
       } else if (result !== null) {
         // The server ends a subscription that nobody has asked for, as while the tab is hidden.
-        const isGap = hasBegun && result.data.isNew;
-        hasBegun = true;
-        setSeen(({ rows = [], isSampled = false, gapAt = 0 }) => ({
-          gapAt: isGap ? Date.now() : gapAt,
-          rows: [...result.data.rows.toReversed(), ...rows].slice(0, MAX_ROWS),
+        const [from, to] = [heardAt.current, Date.now()];
+        const gap = from !== null && (result.data.isNew || !isUnbroken) && { from, to };
+        [heardAt.current, isUnbroken] = [to, true];
+        setSeen(({ rows = [], isSampled = false }) => ({
+          rows: [...result.data.rows.toReversed(), ...(gap ? withGap(rows, gap) : rows)].slice(
+            0,
+            MAX_ROWS,
+          ),
           isSampled: isSampled || result.data.isSampled,
         }));
       }
@@ -86,14 +99,7 @@ function Watch({ subject, announce }: { subject: string; announce: boolean }): V
   return (
     <MessageList
       title={subject}
-      note={[
-        "Newest first.",
-        seen.isSampled && "The subject is busy, so this is a sample.",
-        seen.gapAt &&
-          `The view was interrupted until ${clockTime(seen.gapAt)}, so messages may be missing.`,
-      ]
-        .filter(Boolean)
-        .join(" ")}
+      note={`Newest first.${seen.isSampled ? " The subject is busy, so this is a sample." : ""}`}
       rows={seen.rows}
       failure={seen.failure}
       empty={isPaused ? "Paused." : "Waiting for messages…"}

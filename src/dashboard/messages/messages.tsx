@@ -48,9 +48,9 @@ export function Messages({ status, path }: { status: Status; path: readonly stri
         </p>
       )}
       {source === "live" && <LiveSubject />}
-      {!isForeign && source === "spool" && <Spools key={chosen} chosen={chosen} />}
+      {!isForeign && source === "spool" && <Spools chosen={chosen} account={who.accountId} />}
       {!isForeign && (source === "stream" || source === "bucket") && (
-        <Browse key={`${source} ${chosen}`} kind={source} chosen={chosen} />
+        <Browse key={source} kind={source} chosen={chosen} account={who.accountId} />
       )}
     </>
   );

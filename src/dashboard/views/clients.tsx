@@ -1,7 +1,7 @@
 /** The connected clients, and the subscriptions of one of them. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
 import type { ClientRow, SubscriptionRow } from "../../monitoring/dashboard/views.ts";
+import { adjust, useAddress } from "../address.ts";
 import { useView } from "../api.ts";
 import { Pair } from "../components/status.tsx";
 import { type Column, Table, TableCard, useTable } from "../components/table.tsx";
@@ -61,7 +61,7 @@ const SUBSCRIPTION_COLUMNS: readonly Column<SubscriptionRow>[] = [
 
 export function Clients(): VNode {
   const table = useTable();
-  const [open, setOpen] = useState<number | null>(null);
+  const open = Number(useAddress().setting("open"));
   const toggle: Column<ClientRow> = {
     title: "Subscriptions",
     look: "number",
@@ -71,7 +71,7 @@ export function Clients(): VNode {
         class="toggle"
         aria-expanded={open === row.cid}
         aria-label={`${count(row.subscriptions)} subscriptions of ${nameOf(row)}`}
-        onClick={() => setOpen(open === row.cid ? null : row.cid)}
+        onClick={() => adjust({ open: open === row.cid ? "" : `${row.cid}`, "open.offset": "" })}
       >
         {count(row.subscriptions)}
       </button>
@@ -91,7 +91,7 @@ export function Clients(): VNode {
 }
 
 function Subscriptions({ cid }: { cid: number }): VNode {
-  const table = useTable();
+  const table = useTable("open.");
   return (
     <Table
       title="Subscriptions"

@@ -21,7 +21,7 @@ const COLUMNS: readonly Column<CommandRow>[] = [
 ];
 
 export function Commands(): VNode {
-  const table = useTable();
+  const table = useTable("requests.");
   return (
     <TableCard
       title="Requests"

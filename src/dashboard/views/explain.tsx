@@ -1,7 +1,7 @@
 /** The form that says whether a subject would cross each link, and which rule stops it. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
 import type { CrossingRow, VerdictView } from "../../monitoring/dashboard/views.ts";
+import { useAddress, useDraft, visit } from "../address.ts";
 import { useView } from "../api.ts";
 import { Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
@@ -27,8 +27,8 @@ const COLUMNS: readonly Column<CrossingRow>[] = [
   {
     title: "Link",
     look: "wide",
-    cell: ({ name, kind }) => (
-      <Pair below={KIND_NAMES[kind]}>
+    cell: ({ name, kind, accountName }) => (
+      <Pair below={KIND_NAMES[kind] + (accountName === "$G" ? "" : ` · ${accountName}`)}>
         <b>{name}</b>
       </Pair>
     ),
@@ -38,13 +38,14 @@ const COLUMNS: readonly Column<CrossingRow>[] = [
 ];
 
 export function Explain(): VNode {
-  const [question, ask] = useState<Question | null>(null);
-  const [account, setAccount] = useState("");
+  const { setting } = useAddress();
+  const question = { subject: setting("subject"), acc: setting("acc") };
+  const [subject, editSubject] = useDraft(question.subject);
+  const [account, editAccount] = useDraft(question.acc);
   const accounts = useView("accounts", { q: account }).data?.rows ?? [];
   const submit = (event: Event): void => {
     event.preventDefault();
-    const subject = new FormData(event.currentTarget as HTMLFormElement).get("subject") as string;
-    ask({ subject: subject.trim(), acc: account.trim() });
+    visit("#/explain", { subject: subject.trim(), acc: account.trim() });
   };
   return (
     <>
@@ -60,6 +61,8 @@ export function Explain(): VNode {
             Subject
             <input
               name="subject"
+              value={subject}
+              onInput={editSubject}
               required
               placeholder="orders.new"
               autocapitalize="off"
@@ -68,11 +71,7 @@ export function Explain(): VNode {
           </label>
           <label>
             Account (optional)
-            <input
-              list="accounts"
-              value={account}
-              onInput={(event) => setAccount(event.currentTarget.value)}
-            />
+            <input list="accounts" value={account} onInput={editAccount} />
           </label>
           <datalist id="accounts">
             {accounts.map(({ id, name }) => (
@@ -82,7 +81,7 @@ export function Explain(): VNode {
           <button class="primary">Check</button>
         </form>
       </section>
-      {question && <Answer key={`${question.acc} ${question.subject}`} {...question} />}
+      {question.subject && <Answer key={`${question.acc} ${question.subject}`} {...question} />}
     </>
   );
 }
@@ -102,9 +101,14 @@ function Answer(question: Question): VNode {
       <p role="status">
         {data && (
           <>
-            A message published here on <code>{question.subject}</code> in account{" "}
-            <b>{data.accountName}</b> crosses{" "}
-            <b>{data.crossing === 0 ? "no link" : plural(data.crossing, "link")}</b>.{" "}
+            A message published here on <code>{question.subject}</code>{" "}
+            {data.account && (
+              <>
+                in account <b>{data.accountName}</b>
+              </>
+            )}{" "}
+            crosses <b>{data.crossing === 0 ? "no link" : plural(data.crossing, "link")}</b>
+            {data.account === "" && ", counting each account that has links"}.{" "}
             {data.notes.map(sentence).join(" ")}
           </>
         )}
@@ -115,7 +119,7 @@ function Answer(question: Question): VNode {
         live={live}
         columns={COLUMNS}
         rowKey={(_, index) => index}
-        empty="This account has no links."
+        empty={`This ${question.acc === "" ? "server" : "account"} has no links.`}
       />
     </>
   );

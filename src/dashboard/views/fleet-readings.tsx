@@ -9,6 +9,7 @@ import {
   readingsPrefix,
 } from "../../fleet/contract/readings.ts";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
+import { adjust, useAddress } from "../address.ts";
 import { usePolled } from "../api.ts";
 import { numberText, ReadingPlot } from "../components/reading-plot.tsx";
 import { Pair, State } from "../components/status.tsx";
@@ -54,13 +55,13 @@ function summaryOf({ values, since, isSampled }: ReadingChart): string {
 
 interface ChartProps {
   readonly name: string;
-  readonly row: ReadingPageRow;
+  /** The `key` of the subject's row. */
+  readonly id: string;
   /** A key of `RANGES`, or "" for the latest readings. */
   readonly range: string;
-  readonly setRange: (range: string) => void;
 }
 
-function RangeBar({ name, row, range, setRange }: ChartProps): VNode {
+function RangeBar({ name, id, range }: ChartProps): VNode {
   const download = (key: string, text: string): VNode => (
     <a href={`api/readings.csv?${new URLSearchParams({ name, key, range }).toString()}`} download>
       {text}
@@ -70,12 +71,12 @@ function RangeBar({ name, row, range, setRange }: ChartProps): VNode {
     <div class="card-head">
       <div class="ranges" role="group" aria-label="Range">
         {["", ...RANGES.keys()].map((one) => (
-          <button key={one} aria-pressed={one === range} onClick={() => setRange(one)}>
+          <button key={one} aria-pressed={one === range} onClick={() => adjust({ range: one })}>
             {one.replace(/^./, (first) => first.toUpperCase()) || "Latest"}
           </button>
         ))}
       </div>
-      {download(row.key, "Download CSV")}
+      {download(id, "Download CSV")}
       {download("", "Download all subjects")}
     </div>
   );
@@ -107,12 +108,16 @@ function GapList({
   );
 }
 
-function ChartCard(props: ChartProps): VNode {
-  const { name, row, range } = props;
-  const [field, setField] = useState("");
+/** `listed` is the subject's row, if the table shows it. It stands in until the chart has arrived. */
+function ChartCard({
+  listed,
+  ...props
+}: ChartProps & { listed: ReadingPageRow | undefined }): VNode {
+  const { name, id, range } = props;
+  const field = useAddress().setting("field");
   const { data: last, failure } = usePolled<ReadingChart>("chart", {
     name,
-    key: row.key,
+    key: id,
     field,
     range,
   });
@@ -121,19 +126,19 @@ function ChartCard(props: ChartProps): VNode {
     last && last.now - (last.since ?? last.now) === (RANGES.get(range) ?? 0) ? last : null;
   const audit = usePolled<ChartGaps>("gaps", { name, range });
   const bands = audit.data?.gaps ?? [];
-  const { silent, age } = data?.row ?? row;
+  const row = last?.row ?? listed;
   const { fields = [], gaps = [] } = data ?? {};
   return (
     <section class={failure ? "card chart stale" : "card chart"} aria-label="Chart">
       <div class="card-head">
-        <h2>{localSubject(row)}</h2>
+        <h2>{row ? localSubject(row) : "Chart"}</h2>
         {data && <p class="muted">{summaryOf(data)}</p>}
-        {silent && <State level="warning">{`Silent for ${duration(1000 * age)}`}</State>}
+        {row?.silent && <State level="warning">{`Silent for ${duration(1000 * row.age)}`}</State>}
         {data && fields.some((one) => one.name !== "value") && (
           <select
             aria-label="Number to chart"
             value={field || fields[data.field]?.key}
-            onChange={(event) => setField(event.currentTarget.value)}
+            onChange={(event) => adjust({ field: event.currentTarget.value })}
           >
             {fields.map((one) => (
               <option key={one.key} value={one.key}>
@@ -155,15 +160,17 @@ function ChartCard(props: ChartProps): VNode {
 }
 
 export function Readings({ name }: { name: string }): VNode {
-  const table = useTable();
+  const table = useTable("readings.");
   const live = usePolled<ReadingsView>("readings", { ...table.query, name });
   const { data, failure } = live;
-  const [charted, setCharted] = useState<ReadingPageRow | undefined>(undefined);
-  const [range, setRange] = useState("");
+  const { setting } = useAddress();
+  const [first, setFirst] = useState<string | undefined>(undefined);
+  const charted = setting("chart") || first;
+  const range = RANGES.has(setting("range")) ? setting("range") : "";
   const top = useRef<HTMLDivElement>(null);
-  useEffect(() => setCharted((old) => old ?? data?.rows.find((row) => row.hasNumber)), [data]);
+  useEffect(() => setFirst((old) => old ?? data?.rows.find((row) => row.hasNumber)?.key), [data]);
   const choose = (row: ReadingPageRow): void => {
-    setCharted(row);
+    if (row.key !== charted) adjust({ chart: row.key, field: "" });
     top.current?.firstElementChild?.scrollIntoView({ block: "nearest" });
   };
   const subject: Column<ReadingPageRow> = {
@@ -171,7 +178,7 @@ export function Readings({ name }: { name: string }): VNode {
     look: "wide",
     cell: (row) => (
       <button
-        aria-pressed={row.key === charted?.key}
+        aria-pressed={row.key === charted}
         title={`Chart ${row.subject}`}
         onClick={() => choose(row)}
       >
@@ -186,7 +193,13 @@ export function Readings({ name }: { name: string }): VNode {
   return (
     <div ref={top} class="stack readings">
       {charted && (
-        <ChartCard key={charted.key} name={name} row={charted} range={range} setRange={setRange} />
+        <ChartCard
+          key={charted}
+          name={name}
+          id={charted}
+          range={range}
+          listed={data?.rows.find(({ key }) => key === charted)}
+        />
       )}
       {warnings?.map((text) => (
         <State key={text} level="warning">

@@ -1,6 +1,6 @@
 /** The pages of `frond fleet serve`: the devices of a fleet that lives in a hub's streams. */
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
 import {
   retentionText,
@@ -8,6 +8,7 @@ import {
   type StreamDeviceRow,
   type StreamFleet,
 } from "../../fleet/contract/rows.ts";
+import { useAddress } from "../address.ts";
 import { usePolled } from "../api.ts";
 import { Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
@@ -212,12 +213,8 @@ function viewOf(tab: string, key: string): VNode {
 }
 
 export function FleetPage(): VNode {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    document.title = "Fleet · Frond";
-    addEventListener("hashchange", () => setHash(location.hash));
-  }, []);
-  const [, tab = "", part = ""] = hash.split("/");
+  useEffect(() => void (document.title = "Fleet · Frond"), []);
+  const [tab = "", key = ""] = useAddress().path;
   const isRequests = tab.startsWith("request");
   return (
     <>
@@ -238,8 +235,8 @@ export function FleetPage(): VNode {
           </a>
         </nav>
       </header>
-      <main key={hash} class="fleet">
-        {viewOf(tab, new URLSearchParams(`key=${part}`).get("key") ?? "")}
+      <main key={`${tab} ${key}`} class="fleet">
+        {viewOf(tab, key)}
       </main>
     </>
   );

@@ -1,4 +1,4 @@
-/** The dashboard's list of devices. Only the rows of one page are described in words. */
+/** The dashboard's list of devices. Without a filter, only the rows of one page are described in words. */
 import { sorted, type Task } from "../../core/index.ts";
 import { MonitorError, type Query, queryBool, queryText } from "../query.ts";
 import { deviceStatus } from "../roster/device-status.ts";
@@ -28,10 +28,17 @@ export function* devices(state: MonitorState, query: Query): Task<Views["devices
   const column = queryText(query, "sort") || "state";
   const order = Object.hasOwn(ORDERS, column) ? ORDERS[column] : undefined;
   if (order === undefined) throw new MonitorError(400, `devices cannot be sorted by ${column}`);
-  const found = yield* matching(yield* listDevices(state), query, (one) => {
-    const { name, account, accountName, login, ip, version, online } = one;
-    return `${name} ${accountName || account} ${login} ${ip} ${version} ${online ? "online" : "offline"}`;
-  });
+  const now = dated(state, state.now);
+  const statusOf = (device: Device) => deviceStatus(deviceEntry(device), now);
+  const found = yield* matching(
+    yield* listDevices(state),
+    query,
+    (one) => {
+      const { name, account, accountName, login, ip, version, online } = one;
+      return `${name} ${accountName || account} ${login} ${ip} ${version} ${online ? "online" : "offline"}`;
+    },
+    (one) => statusOf(one).text,
+  );
   const sign = queryBool(query, "descending") ? -1 : 1;
   const page = pageOf(
     yield* sorted(found, (a, b) => sign * order(a, b) || compareNames(a.name, b.name)),
@@ -39,7 +46,7 @@ export function* devices(state: MonitorState, query: Query): Task<Views["devices
   );
   const date = state.engine.world.date(state.now);
   const rows = page.rows.map((device) => {
-    const { level, text } = deviceStatus(deviceEntry(device), dated(state, state.now));
+    const { level, text } = statusOf(device);
     const expiresIn = expiryOf(device) === Number.MAX_VALUE ? null : expiryOf(device) - date;
     return { ...device, level, status: text, expiresIn, silence: date - device.lastSeen };
   });

@@ -67,6 +67,7 @@ const DIAL = { attempts: int, last_error: string };
 const REMOTE = {
   id: int,
   last_error_text: string,
+  last_error_at: string,
   suspect_since: string,
   silent_since: string,
   state: string,

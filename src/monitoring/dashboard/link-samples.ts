@@ -2,6 +2,7 @@
 import { each, gather, parseDuration, sizeText, type Task } from "../../core/index.ts";
 import {
   absentLeafText,
+  isErrorOld,
   linkHealth,
   lossCauses,
   type SpoolHealth,
@@ -223,7 +224,7 @@ function remoteSample(entry: RemoteEntry, now: string): LinkSample {
     address,
     error: entry.last_error ?? "",
     errorAt: entry.last_error_at,
-    isErrorOld: Date.parse(entry.last_error_at ?? "") < Date.parse(entry.changed),
+    isErrorOld: isErrorOld(entry),
     details: [
       ...sample.details,
       ["Failed attempts", String(entry.attempts)],

@@ -28,16 +28,23 @@ export function hasWords(text: string, words: readonly string[]): boolean {
   );
 }
 
-/** The items whose text has every word of the parameter `q`, in any letter case. */
+/** A word selects by a status only from three letters on, or "3" would find all that was seen "3 h ago". */
+export const isInStatus = (word: string, status: () => string): boolean =>
+  /^\p{L}{3}/u.test(word) && status().toLowerCase().includes(word);
+
+/** The items whose text or status has every word of the parameter `q`, in any letter case. */
 export function matching<T extends object>(
   items: Iterable<T>,
   query: Query,
   textOf: (item: T) => string,
+  statusOf: (item: T) => string = () => "",
 ): Task<T[]> {
   const words = queryText(query, "q").toLowerCase().split(" ").filter(Boolean);
   return gather<T, T | undefined>(items, (item) => {
     const text = words.length === 0 ? "" : textOf(item).toLowerCase();
-    return hasWords(text, words) ? item : undefined;
+    const has = (word: string): boolean =>
+      hasWords(text, [word]) || isInStatus(word, () => statusOf(item));
+    return words.every(has) ? item : undefined;
   });
 }
 

@@ -1,4 +1,4 @@
-/** The dashboard's tables that need no history: clients, accounts, streams and `explain`. */
+/** The dashboard's tables that need no history: clients, accounts and streams. */
 import {
   each,
   gather,
@@ -10,21 +10,12 @@ import {
 } from "../../core/index.ts";
 import { type ConnectionSnapshot, snapshotLink, subscriptionsOf } from "../connection-snapshot.ts";
 import { openLinks } from "../endpoints/connz.ts";
-import { explainOptions, explainSubject } from "../endpoints/explainz.ts";
 import type { StreamView } from "../jetstream-view.ts";
 import { MonitorError, type Query, queryBool, queryText, queryUint } from "../query.ts";
 import type { MonitorState } from "../state.ts";
 import { accountName } from "./account-names.ts";
 import { compareNames, matching, pageOf } from "./paging.ts";
-import type {
-  AccountRow,
-  ClientRow,
-  CrossingRow,
-  LinkRow,
-  StreamRow,
-  Usage,
-  Views,
-} from "./views.ts";
+import type { AccountRow, ClientRow, StreamRow, Usage, Views } from "./views.ts";
 
 const MAX_LISTED_CONSUMERS = 10;
 
@@ -91,6 +82,8 @@ export function* subscriptions(state: MonitorState, query: Query): Task<Views["s
 
 export function* accounts(state: MonitorState, query: Query): Task<Views["accounts"]> {
   const limitOf = (limit: number): number | null => (limit === NO_LIMIT ? null : limit);
+  const lowerOf = (own: number, ofServer: number): number | null =>
+    ofServer > 0 ? Math.min(limitOf(own) ?? ofServer, ofServer) : limitOf(own);
   // An account with limits per tier reports 0.
   const space = (used: number, limit: number): Usage => ({ used, limit: limit > 0 ? limit : null });
   const all = yield* gather(state.engine.accounts.values(), (account): AccountRow => {
@@ -106,8 +99,8 @@ export function* accounts(state: MonitorState, query: Query): Task<Views["accoun
       connections: { used: connections, limit: limitOf(limits.maxConnections) },
       leaves: { used: leaves, limit: limitOf(limits.maxLeafNodes) },
       subscriptions: account.subscriptionCount,
-      maxSubscriptions: limitOf(limits.maxSubscriptions),
-      maxPayload: limitOf(limits.maxPayload),
+      maxSubscriptions: lowerOf(limits.maxSubscriptions, state.engine.options.maxSubscriptions),
+      maxPayload: lowerOf(limits.maxPayload, state.engine.options.maxPayload),
       memory: store && space(store.memory, store.maxMemory),
       storage: store && space(store.storage, store.maxStorage),
     };
@@ -178,54 +171,5 @@ function* streamRow(account: string, stream: StreamView): Task<Omit<StreamRow, "
       lag: heardAt === null ? null : lag,
       error: state === "active" ? "" : (lastError?.text ?? ""),
     })),
-  };
-}
-
-/** The account of the first remote, or else one that has leaf links. */
-function usualAccount({ remotes, engine }: MonitorState, links: readonly LinkRow[]): string {
-  const linked = links.filter(({ kind }) => kind === "leaf").map(({ account }) => account);
-  const global = engine.global.name;
-  return (
-    remotes[0]?.account || (linked.includes(global) ? global : (linked.toSorted()[0] ?? global))
-  );
-}
-
-/** Takes an account's key, or the name that the dashboard shows for it. */
-function accountNamed({ engine: { accounts } }: MonitorState, name: string): string {
-  if (accounts.get(name) !== undefined) return name;
-  const [found, other] = [...accounts.values()].filter(({ nameTag }) => nameTag === name);
-  if (other === undefined) return found?.name ?? name;
-  throw new MonitorError(400, `several accounts have the name "${name}": give the key`);
-}
-
-/** `links` supplies the last known names of remotes that are down. */
-export function* explanation(
-  state: MonitorState,
-  query: Query,
-  links: readonly LinkRow[],
-): Task<Views["explain"]> {
-  const { subject, account } = explainOptions(query);
-  const name = account ? accountNamed(state, account) : usualAccount(state, links);
-  const found = yield* explainSubject(state, { subject, account: name });
-  if (!found.accountKnown) throw new MonitorError(400, `this server has no account "${name}"`);
-  const names = new Map(links.map((link) => [link.remoteId, link.name]));
-  const all: CrossingRow[] = [
-    ...found.members.map((one) => ({ ...one, kind: "route" as const })),
-    ...found.gateways.map((one) => ({ ...one, kind: "gateway" as const })),
-    ...found.links.map((link) => ({
-      name: link.remoteServer || names.get(link.remoteId ?? 0) || link.url,
-      kind: link.remoteId === null ? ("leaf" as const) : ("remote" as const),
-      out: link.out,
-      in: link.in,
-    })),
-  ];
-  const page = pageOf(yield* matching(all, query, (one) => one.name), query);
-  const crossing = all.filter((one) => one.out.crosses).length;
-  return {
-    ...page,
-    account: name,
-    accountName: accountName(state.engine, name),
-    crossing,
-    notes: found.notes,
   };
 }

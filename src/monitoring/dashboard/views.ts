@@ -240,14 +240,26 @@ export interface VerdictView {
   readonly note: string;
 }
 
+export const KIND_NAMES: Readonly<Record<TopologyNode["kind"], string>> = {
+  self: "This server",
+  remote: "Remote",
+  leaf: "Leaf node",
+  route: "Cluster member",
+  gateway: "Gateway",
+  member: "Server",
+};
+
+/** A route or gateway has a row for each account that was checked. */
 export interface CrossingRow {
   readonly name: string;
   readonly kind: LinkKind;
+  readonly accountName: string;
   readonly out: VerdictView;
   readonly in: VerdictView;
 }
 
 type ExplainView = Paged<CrossingRow> & {
+  /** Both are "" if several accounts were checked. */
   readonly account: string;
   readonly accountName: string;
   readonly crossing: number;

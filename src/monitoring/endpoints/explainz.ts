@@ -29,6 +29,7 @@ import { type JsonObject, omit } from "../json.ts";
 import { remoteAddress } from "./linkz.ts";
 import { MonitorError, type Query, queryText } from "../query.ts";
 import { spoolNotes } from "../spools.ts";
+import { outageError } from "../link-errors.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { shapingNote } from "../link-bytes.ts";
 
@@ -321,7 +322,8 @@ function downEntry(
       direction,
       direction === "out" ? sent : subject,
     );
-    const why = remote.lastError === "" ? "" : `: ${remote.lastError}`;
+    const error = outageError(remote);
+    const why = error && `: ${error}`;
     const text = `the link is not up (${remote.state})${why}`;
     const down: Reason = {
       rule: "link-state",

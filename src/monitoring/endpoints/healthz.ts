@@ -10,6 +10,7 @@ import { isDown, remoteAddress } from "./linkz.ts";
 import { membersFault } from "../members.ts";
 import { type Query, queryBool, queryInt, queryText } from "../query.ts";
 import { spoolFault, type SpoolView } from "../spools.ts";
+import { outageError } from "../link-errors.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 
 export interface HealthzOptions extends JetStreamHealthOptions {
@@ -162,7 +163,8 @@ function spoolProblems(spool: SpoolView): HealthProblem[] {
 }
 
 function linkProblem(remote: RemoteView): HealthProblem {
-  const why = remote.lastError === "" ? "" : `: ${remote.lastError}`;
+  const error = outageError(remote);
+  const why = error && `: ${error}`;
   const state = remote.state === "up" ? "silent: the hub does not answer" : remote.state + why;
   return {
     type: "LINK",

@@ -1,4 +1,5 @@
 /** Implements the conditions of `server.ready` for leaf links and remote interest. */
+import { outageError } from "../../monitoring/link-errors.ts";
 import { type BaseEngine, utf8ToLatin1 } from "../../core/index.ts";
 import { now } from "../clock.ts";
 import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
@@ -21,7 +22,7 @@ export function linksReady(server: LeafServer, timeout: number): Promise<void> {
     );
     if (down.length === 0) return null;
     const names = down.map(
-      ({ urls, lastError, state }) => `${urls.join(",")} (${lastError || state})`,
+      (remote) => `${remote.urls.join(",")} (${outageError(remote) || remote.state})`,
     );
     return `leaf links not up after ${timeout} ms: ${names.join("; ")}`;
   });

@@ -13,7 +13,7 @@ import {
 } from "../../core/index.ts";
 import { addTraffic, NO_TRAFFIC, type Traffic } from "../../monitoring/connection-snapshot.ts";
 import { addWireTraffic } from "../../monitoring/link-bytes.ts";
-import { linkError, wrongPortAdvice } from "../../monitoring/link-errors.ts";
+import { linkError, missingTlsAdvice, wrongPortAdvice } from "../../monitoring/link-errors.ts";
 import type { Connector } from "../platform.ts";
 import { Timer } from "../timer.ts";
 import { isRefusal, isSameAddress } from "./addresses.ts";
@@ -299,7 +299,7 @@ export class Remote extends RemoteHistory {
       attempt.hasHiddenToken &&
       this.options.tokenAsUser !== false &&
       /authorization violation/i.test(link?.leaf?.lastError ?? "");
-    const advice = mayBeName ? TOKEN_ADVICE : ofPort;
+    const advice = mayBeName ? TOKEN_ADVICE : (missingTlsAdvice(failure, link) ?? ofPort);
     if (advice !== null) this.#advise(address.text, advice);
     const said = linkError(failure, advice);
     this.lastErrorText = said.text;

@@ -49,7 +49,10 @@ export class Dashboard {
 
   constructor(host: DashboardHost, background: () => BackgroundSamples | null) {
     this.#host = host;
-    this.sessions = new MessageSessions(host);
+    this.sessions = new MessageSessions(
+      host,
+      (spool) => this.#recording?.peerName(spool) ?? spool.peer,
+    );
     this.#background = background;
   }
 
@@ -176,9 +179,16 @@ export class Dashboard {
     else if (remote.state === "disabled") throw new MonitorError(409, "the remote is disabled");
     else remote.redial();
     const from = request.socket.remoteAddress ?? "an unknown address";
-    const text = `Dashboard: ${action} remote ${remote.urls[0] ?? id}, requested from ${from}`;
-    host.log("notice", "", text);
-    this.#recording?.events.add(date(), "server", "off", text);
+    const text = (name: string): string =>
+      `Dashboard: ${action} remote ${name}, requested from ${from}`;
+    const peer = remote.urls[0] ?? `${id}`;
+    host.log("notice", "", text(peer));
+    this.#recording?.events.add(
+      date(),
+      "server",
+      "off",
+      text(this.#recording.peerName({ remoteId: id, peer })),
+    );
     await this.#recording?.sample();
     return { status: 204 };
   }

@@ -27,12 +27,15 @@ export class EventLog {
     if (rows.length > MAX_EVENTS_PER_TOPIC) rows.shift();
   }
 
-  /** `account` is the name of the connection's account, or "" if it has not logged in. */
-  addEvent(event: ServerEvent, account: string): void {
+  /** `account` is the name of the connection's account, or "" if it has not logged in. `peer` names the other end of a spool. */
+  addEvent(event: ServerEvent, account: string, peer = ""): void {
     if (event.type === "link.up" && event.connection.purpose === "check") return;
     this.add(
       event.at,
-      ...describe(event, "connection" in event ? nameOf(event.connection, account) : ""),
+      ...describe(
+        event,
+        "connection" in event ? nameOf(event.connection, account) : `The spool for ${peer}`,
+      ),
     );
   }
 }
@@ -57,15 +60,11 @@ function describe(event: ServerEvent, who: string): [Topic, Level, string] {
     case "slow":
       return ["server", "warning", `${who} is a slow consumer`];
     case "spool.full":
-      return ["link", "warning", `The spool for ${event.spool.peer} is full`];
+      return ["link", "warning", `${who} is full`];
     case "spool.discarding":
-      return [
-        "link",
-        "warning",
-        `The spool for ${event.spool.peer} discards messages (${event.reason})`,
-      ];
+      return ["link", "warning", `${who} discards messages (${event.reason})`];
     case "spool.drained":
-      return ["link", "up", `The spool for ${event.spool.peer} has sent its backlog`];
+      return ["link", "up", `${who} has sent its backlog`];
     case "reloaded":
       return ["server", "off", "The configuration was reloaded"];
     case "missed":

@@ -2,16 +2,18 @@
 import { gather, sorted, type Task, atOnce } from "../../core/index.ts";
 import { accountName } from "../../monitoring/dashboard/account-names.ts";
 import { devices } from "../../monitoring/dashboard/devices.ts";
+import { explanation } from "../../monitoring/dashboard/explanation.ts";
 import type { FleetServer } from "../../monitoring/dashboard/fleet.ts";
 import { type BackgroundSamples, HISTORY } from "../../monitoring/dashboard/background-samples.ts";
 import { LinkHistory } from "../../monitoring/dashboard/link-history.ts";
 import { compareNames, isProblem, matching, pageOf } from "../../monitoring/dashboard/paging.ts";
 import * as tables from "../../monitoring/dashboard/tables.ts";
 import { topology } from "../../monitoring/dashboard/topology.ts";
-import type { ServerRow, Views } from "../../monitoring/dashboard/views.ts";
+import { KIND_NAMES, type ServerRow, type Views } from "../../monitoring/dashboard/views.ts";
 import { MonitorError, type MonitorState, type Query } from "../../monitoring/index.ts";
 import { inBackground } from "../../runtime/background-errors.ts";
 import { date } from "../../runtime/clock.ts";
+import type { EventSpool } from "../../runtime/program/events.ts";
 import { FROND_VERSION } from "../../runtime/version.ts";
 import { EventLog } from "./event-log.ts";
 import { FleetPoller } from "./fleet-poller.ts";
@@ -52,7 +54,7 @@ export class Recording {
     subscriptions: tables.subscriptions,
     accounts: tables.accounts,
     streams: tables.streams,
-    explain: (state, query) => tables.explanation(state, query, this.#history.rows),
+    explain: (state, query) => explanation(state, query, this.#history.rows),
   };
 
   constructor(host: DashboardHost, background: BackgroundSamples | null) {
@@ -72,6 +74,15 @@ export class Recording {
     return this.#host.slices.caughtUp();
   }
 
+  /** The name that the links have on the page: the hub's last known name, or else `peer`. */
+  peerName({ remoteId, peer }: Pick<EventSpool, "remoteId" | "peer">): string {
+    if (remoteId === null) return peer;
+    // A link that has just come up is not in the last sample yet.
+    const link = this.#host.remotes.all.find(({ id }) => id === remoteId)?.link;
+    const sampled = this.#history.rows.find((row) => row.remoteId === remoteId);
+    return link?.leaf?.remoteName || sampled?.name || peer;
+  }
+
   stop(): void {
     void this.#source.return?.();
     this.poller.stop();
@@ -83,6 +94,7 @@ export class Recording {
       this.events.addEvent(
         event,
         "connection" in event ? accountName(engine, event.connection.account) : "",
+        "spool" in event ? this.peerName(event.spool) : "",
       );
   }
 
@@ -172,8 +184,12 @@ export class Recording {
   }
 
   *#links(query: Query): Task<Views["links"]> {
-    const found = yield* matching(this.#history.rows, query, (row) =>
-      [row.name, row.kind, row.address, row.account, row.accountName, row.status].join(" "),
+    const found = yield* matching(
+      this.#history.rows,
+      query,
+      (row) =>
+        [row.name, row.kind, row.address, row.account, row.accountName, row.status].join(" "),
+      (row) => KIND_NAMES[row.kind],
     );
     const page = pageOf(found, query);
     const rows: Views["links"]["rows"][number][] = [];
@@ -212,7 +228,12 @@ export class Recording {
         problems,
       };
     });
-    const found = yield* matching(all, query, (one) => `${one.name} ${one.cluster} ${one.version}`);
+    const found = yield* matching(
+      all,
+      query,
+      (one) => `${one.name} ${one.cluster} ${one.version}`,
+      (one) => one.problems.map(({ name, status }) => `${name} ${status}`).join(" "),
+    );
     const order = (a: ServerRow, b: ServerRow): number =>
       b.problems.length - a.problems.length || compareNames(a.name, b.name);
     return pageOf(yield* sorted(found, order), query);

@@ -1,5 +1,5 @@
 /** Each link and button of the dashboard acts on the item that the user chose, once. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { start } from "../../unit/server/peers.ts";
 import { PATIENT, until } from "../../support/until.ts";
@@ -58,10 +58,73 @@ test("the dashboard's links", { skip: noChromium, timeout: HANG_TIMEOUT }, async
     await page.getByText("Bucket not found").waitFor();
   });
 
-  await t.test("the live view tells of a gap in its subscription", async () => {
+  await t.test("a wrong key filter is quoted as it was typed", async () => {
+    await page.getByLabel("Keys (optional)").fill("a..b");
+    await click("Show");
+    await page.getByText('"a..b" is not a valid filter').waitFor();
+  });
+
+  await t.test("the chosen stream is in the address, and its tab returns to the list", async () => {
+    const tab = page.locator("main").getByRole("link", { name: "Streams" });
+    await tab.click();
+    await click("S");
+    await page.getByText("of A").waitFor();
+    match(page.url(), /#\/messages\/stream\/S\/A$/);
+    await page.getByLabel("From sequence").fill(" 2 ");
+    await click("Show");
+    await page.getByText("no matching messages").waitFor();
+    await tab.click();
+    await page.getByRole("button", { name: "S", exact: true }).waitFor();
+    equal(await page.getByLabel("Stream", { exact: true }).inputValue(), "");
+    await page.goBack();
+    await page.getByText("no matching messages").waitFor();
+    equal(await page.getByLabel("From sequence").inputValue(), "2");
+  });
+
+  await t.test("Back restores a table's filter and a checked subject", async () => {
+    await go("");
+    await page.getByLabel("Filter links").pressSequentially("leaf small");
+    await page.getByRole("table").getByRole("link", { name: "large" }).waitFor({ state: "hidden" });
+    await page.getByRole("table").getByRole("link", { name: "small" }).click();
+    await page.getByRole("link", { name: "Check a subject" }).click();
+    await page.getByLabel("Subject").fill("a/b?c");
+    await click("Check");
+    await page.getByText("Remote · B").waitFor();
+    await go("events");
+    await page.goBack();
+    await page.getByText("Remote · B").waitFor();
+    equal(await page.getByLabel("Subject").inputValue(), "a/b?c");
+    for (let i = 0; i < 3; i++) await page.goBack();
+    equal(await page.getByLabel("Filter links").inputValue(), "leaf small");
+  });
+
+  await t.test("the live view marks a pause between the messages around it", async () => {
     await go("messages/live");
+    await page.getByLabel("Subject").fill("paused");
+    await click("Watch");
+    await page.getByText("Waiting for messages").waitFor();
+    hub.publish("paused", "before", { account: "A" });
+    await page.locator("pre").waitFor();
+    const ended = page.waitForResponse(/messages\/unwatch/);
+    await click("Pause");
+    await ended;
+    hub.publish("paused", "unseen", { account: "A" });
+    await click("Resume");
+    await page.getByText("messages may be missing").waitFor();
+    hub.publish("paused", "after", { account: "A" });
+    await page.locator("pre").nth(1).waitFor();
+    const items = await page.locator(".messages li").allTextContents();
+    deepEqual(
+      items.map((text) => /after|missing|before|unseen/.exec(text)?.[0]),
+      ["after", "missing", "before"],
+    );
+  });
+
+  await t.test("the live view tells of a gap in its subscription", async () => {
     await page.getByLabel("Subject").fill("live");
-    const watching = page.waitForResponse(/messages\/watch/);
+    const watching = page.waitForResponse(
+      (one) => one.request().postData()?.includes("subject=live") === true,
+    );
     await click("Watch");
     const body = (await watching).request().postData() ?? "";
     equal(await page.getByText("interrupted").count(), 0);

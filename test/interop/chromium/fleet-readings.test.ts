@@ -63,6 +63,9 @@ test(
     await page.getByText("No reading of this period").waitFor();
     await page.getByRole("button", { name: "Day" }).click();
     await charted("9 readings from 0 to 8");
+    await page.reload();
+    await charted("9 readings from 0 to 8");
+    equal(await page.getByRole("button", { name: "Day" }).getAttribute("aria-pressed"), "true");
     const download = page.waitForEvent("download");
     await page.getByRole("link", { name: "Download CSV" }).click();
     equal(readFileSync(await (await download).path(), "utf8").match(/,device\n/g)?.length, 18);

@@ -107,6 +107,25 @@ test(
     await page.waitForFunction('document.title.startsWith("(1 offline)")');
     await checkAccessibility(page);
 
+    const filter = page.getByLabel("Filter devices");
+    const listed = (total: number) =>
+      page.getByRole("heading", { name: `Devices ${total}`, exact: true }).waitFor();
+    await filter.fill("never");
+    await listed(46);
+    await filter.fill("never seen pump-4");
+    await listed(7);
+    await page.getByRole("button", { name: "Device", exact: true }).click();
+    await page.getByRole("link", { name: "pump-42" }).click();
+    await page.getByRole("heading", { name: "pump-42" }).waitFor();
+    await page.goBack();
+    await listed(7);
+    await page.reload();
+    await listed(7);
+    equal(await filter.inputValue(), "never seen pump-4");
+    equal(await page.locator("th[aria-sort]").innerText(), "Device");
+    await page.getByRole("link", { name: "Devices" }).click();
+    await listed(50);
+
     const get = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text();
     match(await get("/ui/api/devices"), /"online":3,"offline":47,"unknown":0,/);
     deepEqual((await get("/ui/api/devices?sort=name&q=*p-3*0")).match(/(?<="name":")[^"]*/g), [

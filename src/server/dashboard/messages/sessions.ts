@@ -31,11 +31,13 @@ type Answer = MessageViews[keyof MessageViews];
 
 export class MessageSessions {
   readonly #host: DashboardHost;
+  readonly #peerName: (spool: ProgramSpool) => string;
   /** By ID, the least recently used first. */
   readonly #sessions = new Map<string, Session>();
 
-  constructor(host: DashboardHost) {
+  constructor(host: DashboardHost, peerName: (spool: ProgramSpool) => string) {
     this.#host = host;
+    this.#peerName = peerName;
   }
 
   async answer(name: string, request: IncomingMessage): Promise<Answer> {
@@ -137,7 +139,7 @@ export class MessageSessions {
       case "spools":
         return spools().map((one) => ({
           key: spoolKey(one.remoteId, one.peer),
-          peer: printable(one.peer),
+          peer: printable(this.#peerName(one)),
           messages: one.msgs,
         }));
       case "spool": {

@@ -90,6 +90,10 @@ function checkName(name: string, kind: string): void {
     throw new MonitorError(400, `"${name}" is not a valid ${kind} name`);
 }
 
+function checkFilter(filter: string): void {
+  if (!isValidSubject(filter)) throw new MonitorError(400, `"${filter}" is not a valid filter`);
+}
+
 /** One page of a stream. `shownAs` may change a message, or skip it by returning null. */
 export async function streamPage(
   viewer: Viewer,
@@ -97,7 +101,7 @@ export async function streamPage(
   shownAs = (message: RawMessage): Promise<RawMessage | null> => Promise.resolve(message),
 ): Promise<MessageViews["stream"]> {
   checkName(name, "stream");
-  if (!isValidSubject(filter)) throw new MonitorError(400, `"${filter}" is not a valid filter`);
+  checkFilter(filter);
   const { state } = await ask(viewer, `INFO.${name}`);
   const { messages = 0, first_seq: first = 0, last_seq: last = 0 } = state ?? {};
   const find: Find = (seq) => read(viewer, name, { seq, next_by_subj: filter });
@@ -131,6 +135,7 @@ export async function streamPage(
 /** One page of a bucket's keys with their current values, in the order of their last change. */
 export function bucketPage(viewer: Viewer, selection: Selection): Promise<MessageViews["bucket"]> {
   checkName(selection.name, "bucket");
+  checkFilter(selection.filter);
   const stream = `KV_${selection.name}`;
   // A mirror has the subjects of its origin, so the bucket's token is a wildcard.
   const filter = `$KV.*.${selection.filter}`;

@@ -1,5 +1,5 @@
 /** A program learns of each failed attempt, with a stable code and the sentence of `frond links`. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
@@ -58,3 +58,27 @@ for (const [name, serve] of Object.entries(WEB_SERVERS)) {
     equal(warnings.filter((text) => text.includes("HTTP port")).length, 1);
   });
 }
+
+for (const port of ["leafUrl", "clientUrl"] as const)
+  test(`a tls:// remote at the ${port} of a hub without TLS gets the remedy`, async (t) => {
+    const hub = await start(t, { host: "127.0.0.1", port: -1, leafnodes: { port: -1 } });
+    const leaf = await start(t, {});
+    const url = `tls://127.0.0.1:${new URL(hub[port]).port}`;
+    const { error } = await nextFailure(leaf, () => leaf.remotes.add({ url }));
+    match(error.text, /does not offer TLS.*add tls to the hub's leafnodes block.*use nats:/);
+  });
+
+test("a hub that offers TLS and then closes is not said to lack it", async (t) => {
+  const hub = createServer((socket) =>
+    socket
+      .on("error", () => {})
+      .once("data", () => socket.end())
+      .write('INFO {"tls_required":true}\r\n'),
+  );
+  await once(hub.listen(0, "127.0.0.1"), "listening");
+  t.after(() => hub.close());
+  const leaf = await start(t, {});
+  const url = `tls://127.0.0.1:${(hub.address() as AddressInfo).port}`;
+  const { error } = await nextFailure(leaf, () => leaf.remotes.add({ url }));
+  doesNotMatch(error.text, /does not offer TLS/);
+});

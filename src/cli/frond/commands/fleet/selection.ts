@@ -44,12 +44,16 @@ export const SHARED_ORDERS = {
 export const expiryCell = (device: Expiring): string =>
   expiryOf(device) === Infinity ? "" : new Date(expiryOf(device)).toISOString().slice(0, 10);
 
-/** A device whose state is unknown may be offline, so `offline` selects it too. */
+/**
+ * A device whose state is unknown may be offline, so `offline` selects it too. `shows` lets a word
+ * also select by further texts of a device.
+ */
 export function selected<Device extends Listed>(
   { devices, now }: { readonly devices: readonly Device[]; readonly now: number },
   words: readonly string[],
   { online, offline, expiring, reverse }: Selection,
   order: Order<Device>,
+  shows?: (device: Device, word: string) => boolean,
 ): Device[] {
   // A word with `*` names devices, as it does for a request.
   const patterns = words.filter((word) => word.includes("*"));
@@ -70,7 +74,7 @@ export function selected<Device extends Listed>(
       (state === "online" ? offline : online) !== true &&
       (expiring === undefined || expiryOf(device) <= now + expiring) &&
       (patterns.length === 0 || named.has(name)) &&
-      wanted.every((word) => text.includes(word) || isHub(word))
+      wanted.every((word) => text.includes(word) || isHub(word) || shows?.(device, word) === true)
     );
   });
   found.sort((a, b) => order(a, b) || byText(a.name, b.name));

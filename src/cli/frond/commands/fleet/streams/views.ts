@@ -21,6 +21,7 @@ import type { Overview, RequestLists } from "../../../../../office/manager/histo
 import {
   compareNames,
   hasWords,
+  isInStatus,
   pageOf,
   SEVERITY,
 } from "../../../../../monitoring/dashboard/paging.ts";
@@ -92,6 +93,11 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
     fleet,
     words.filter((word) => !/^o(n|ff)line$/i.test(word)),
     { online, offline, sort, reverse },
+    (device, word) =>
+      isInStatus(
+        word,
+        () => `${streamDeviceStatus(device, fleet).text} ${device.last_error ?? ""}`,
+      ),
   );
   const rankOf = (device: StreamDevice): number => Number(isNeverSeen(device, fleet));
   if (sort === "state") found.sort((a, b) => (rankOf(a) - rankOf(b)) * (reverse ? -1 : 1));
