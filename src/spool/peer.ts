@@ -1,4 +1,4 @@
-/** The other end of a connection, as the sender of one lane sees it. */
+/** The other end of a connection, as the sender of one lane sees it. `LaneWriter` implements it for a leaf link. */
 import type { SpoolRecord } from "./record.ts";
 
 /**

@@ -123,6 +123,19 @@ for (const [heading, files] of Object.entries({ Core: CORE, JetStream: JETSTREAM
   });
 }
 
+test("a spool's senders use what it knows of the hub, and not the reverse", () => {
+  const imports = (folder: string, of: string): string[] =>
+    filesBelow([`src/spool/${folder}`], [".ts"]).flatMap((file) =>
+      importsOf(file)
+        .filter((target) => target.startsWith(`src/spool/${of}`))
+        .map((target) => `${file} imports ${target}`),
+    );
+  ok(imports("sending", "hub/").length > 0);
+  deepEqual(imports("hub", "sending/"), []);
+  deepEqual(imports("sending", "hub/auto/"), []);
+  deepEqual(imports("hub/auto", "hub/hub.ts"), []);
+});
+
 test("features use the core only through its index, and publish and set timers only through their port", () => {
   // A feature has a slot in a folder of `server` or `runtime`, and usually a layer of the same name.
   const all = filesBelow(["src"], [".ts"]);

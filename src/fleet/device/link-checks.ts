@@ -38,9 +38,7 @@ export const consumerInterest = (link: Link, name: string, stream?: string): Sub
 export const hasConsumer = (link: Link, name: string, stream?: string): boolean =>
   consumerInterest(link, name, stream) !== null;
 
-/** A single server may announce its own name as its cluster's. */
-export const isCluster = ({ leaf }: Link): boolean =>
-  leaf !== null && leaf.remoteCluster !== "" && leaf.remoteCluster !== leaf.remoteName;
+export const isCluster = ({ leaf }: Link): boolean => leaf?.peerIsClustered === true;
 
 /** JetStream's error while a stream has no leader. */
 export const UNAVAILABLE = 10008;

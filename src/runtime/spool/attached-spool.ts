@@ -393,7 +393,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
     // Inboxes come and go all the time, and each could start a rescan.
     if (subject.startsWith("_INBOX.") && !this.covers(subject)) return;
     this.#transit?.hubInterest.subscribed(subject);
-    if (queue === "") this.spool.hub?.subscribed(subject);
+    if (queue === "") this.spool.hub?.auto?.subscribed(subject);
     this.reconsider(subject);
   }
 

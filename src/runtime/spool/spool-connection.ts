@@ -78,8 +78,9 @@ export function newInbox(leaf: LeafState, { server, host, spool }: ConnectionOwn
 /** Whether a stream at the other end should, or may, acknowledge the spool's messages. */
 export function expectsAcks(leaf: LeafState, { settings, stored }: Spool): boolean {
   if (settings.confirm !== "auto") return settings.confirm === "stream";
-  const isClustered = leaf.solicited && leaf.remoteCluster !== "";
-  return leaf.peerHasJetStream || isClustered || !stored.all.isEmpty;
+  return (
+    leaf.peerHasJetStream || leaf.hubMayBeClustered || leaf.handover.isOfSite || !stored.all.isEmpty
+  );
 }
 
 export class SpoolConnection implements Connection {
@@ -146,26 +147,18 @@ export class SpoolConnection implements Connection {
     return this.leaf.peerReachesJetStream;
   }
 
-  /** A Frond site without a cluster announces its own name as one, and says what it is instead. */
   get isClustered(): boolean {
-    const { solicited, remoteCluster, remoteName, handover } = this.leaf;
-    return (
-      solicited && remoteCluster !== "" && (!handover.isOfSite || remoteCluster !== remoteName)
-    );
+    return this.leaf.hubMayBeClustered;
   }
 
   get keepsHeaders(): boolean {
     return this.link.headers && this.leaf.filter === null;
   }
 
-  /** A server without a cluster may announce its own name as its cluster's. */
   get serverFilter(): object {
-    const { remoteName, remoteCluster } = this.leaf;
-    const isAlone = remoteCluster === "" || remoteCluster === remoteName;
-    return {
-      ...(isAlone ? { server_name: remoteName } : { cluster: remoteCluster }),
-      exact_match: true,
-    };
+    const { remoteName, remoteCluster, peerIsClustered } = this.leaf;
+    const servers = peerIsClustered ? { cluster: remoteCluster } : { server_name: remoteName };
+    return { ...servers, exact_match: true };
   }
 
   get roundTrip(): Millis {
@@ -326,7 +319,10 @@ export class SpoolConnection implements Connection {
     if (isOfRequest) {
       if (id === this.#unanswered) this.#unanswered = 0;
       hub.requests.answer(id, textOf(bytes.subarray(start, end)));
-    } else hub.answer(id, isOfRetry, bytes, start, end);
+    } else {
+      batches?.answerOne(id, bytes, start, end);
+      hub.answer(id, isOfRetry, bytes, start, end);
+    }
     return at + 1 < subjectEnd ? this.#forPublisher(m, at + 1) : null;
   }
 
@@ -335,7 +331,7 @@ export class SpoolConnection implements Connection {
     const { spool, server } = this.#owner;
     if (leaf.sendFilter !== this.#sendFilter || leaf.receiveFilter !== this.#receiveFilter) {
       this.#readRules();
-      spool.hub?.lookup.reset();
+      spool.hub?.auto?.resetLookups();
       spool.review("rules");
     }
     if (this.#inboxState === "refused" && !this.hasInbox && engine.now >= this.#inboxRetryAt) {

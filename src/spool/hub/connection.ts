@@ -55,6 +55,9 @@ export interface Connection {
   log(level: "notice" | "warn" | "error", text: string): void;
 }
 
+/** `decided`: more is known about streams. `forgotten`: one is gone. `rules`: the permissions. */
+export type Change = "decided" | "forgotten" | "rules";
+
 export interface HubContext {
   readonly link: Connection;
   readonly requests: Requests;

@@ -8,6 +8,7 @@
  * docs/internals/spool-internals.md says what the stream's answers prove.
  */
 import { type Millis, quoteText } from "../../core/index.ts";
+import type { Decision } from "../hub/decision.ts";
 import type { Hub } from "../hub/hub.ts";
 import { type BatchAnswer, readBatchAnswer, readFlowAck } from "../hub/publish-ack.ts";
 import type { SpoolQueue } from "../queue.ts";
@@ -145,15 +146,14 @@ export class Batches {
     return now >= this.#probeAt;
   }
 
-  /** Adds the message that was judged last. Null if it goes alone, and `wait` if it cannot go yet. */
-  add(record: SpoolRecord, end: number): BatchPlace | "wait" | null {
-    const hub = this.#hub;
+  /** Adds a wanted message. Null if it goes alone, and `wait` if it cannot go yet. */
+  add(record: SpoolRecord, decision: Decision, end: number): BatchPlace | "wait" | null {
     const { seq } = record;
-    if (this.#phase === "stopped" || !hub.isForStream) return null;
+    if (this.#phase === "stopped" || decision.method !== "ack") return null;
     const key = this.#output.interestKey;
     const role = this.#roleOf(record, key);
     if (role === "unrelated") return null;
-    const isEligible = role === "member" && hub.keepsId(record);
+    const isEligible = role === "member" && decision.keepsId(record);
     if (this.#phase === "untried") return isEligible ? this.#probe(record, key, end) : null;
     // The plan holds although a new subscriber at the hub changes the key, so the batch can be closed.
     const plan = this.#plan;
@@ -227,13 +227,15 @@ export class Batches {
     const refusal = typeof outcome === "string" ? null : outcome;
     if (refusal?.code === DISABLED) this.#stop(`${refusal.text}. Give the stream --allow-fast`);
     else if (this.#phase === "probing") {
-      if (!this.#probed(batch, answer, refusal)) this.#hub.answer(id, false, bytes, start, end);
+      if (this.#probed(batch, answer, refusal)) return;
+      this.answerOne(id, bytes, start, end);
+      this.#hub.answer(id, false, bytes, start, end);
     } else if (refusal !== null) this.#refused(batch, place, refusal);
     else if (count === undefined) this.#stop(NO_BATCHES);
     else this.#finished(batch, count);
   }
 
-  /** Takes the answer to a message that went alone, or that the other end has taken for such a one. */
+  /** Takes the answer to a message that went alone, or that the other end has taken for such a one. Call it before `Hub.answer`. */
   answerOne(seq: number, bytes: Uint8Array, start: number, end: number): void {
     const answer = this.#filter.isWatching(seq) ? readBatchAnswer(bytes, start, end) : null;
     if (answer === null) return;

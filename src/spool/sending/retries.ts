@@ -149,7 +149,8 @@ export class Retries {
     const { since } = hold.cause;
     if (!this.#queue.read(hold.tried[0] ?? 0, this.#record)) return false;
     const wasIgnored = silence.ignored === hold;
-    if (hub.settlesSilence(this.#record.subject, finding, { since, wasIgnored })) return false;
+    if (hub.auto?.settlesSilence(this.#record.subject, finding, { since, wasIgnored }) === true)
+      return false;
     return silence.shouldRetry(finding, now, hub.link.bytesAheadOfAnswers);
   }
 

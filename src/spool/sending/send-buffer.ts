@@ -11,7 +11,9 @@
  * - Each message that has left the spool, and is not in flight, was counted once.
  */
 import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts";
-import type { Change, Hub } from "../hub/hub.ts";
+import type { Change } from "../hub/connection.ts";
+import type { Decision } from "../hub/decision.ts";
+import type { Hub } from "../hub/hub.ts";
 import { type Subjected, withSubject } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
@@ -22,7 +24,7 @@ import { Cursor } from "./cursor.ts";
 import { ACKNOWLEDGED, FAILED, type FlightQueue, Flights, NO_ROW } from "./flights.ts";
 import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
-import { BY_ACK, BY_BATCH, BY_PONG, type LaneOutput, UNDECIDED, type Verdict } from "../peer.ts";
+import { BY_ACK, BY_BATCH, BY_PONG, type LaneOutput, UNDECIDED } from "../peer.ts";
 import { type Answer, POLICIES, type Refusal } from "../policy.ts";
 import { RetrySchedules } from "./retry-schedules.ts";
 import { Skipped } from "./skipped.ts";
@@ -69,7 +71,9 @@ export class SendBuffer {
     this.lane = lane;
     this.hub = hub;
     this.output = output;
-    this.skipped = new Skipped(spool, output, (one) => (this.isOurs(one) ? this.judge(one) : null));
+    this.skipped = new Skipped(spool, output, (one) =>
+      this.isOurs(one) ? this.judge(one).verdict : null,
+    );
     this.flights = new Flights(spool);
     this.schedules = new RetrySchedules(lane, hub, spool.queue);
     this.#startedAt = hub.now;
@@ -96,7 +100,7 @@ export class SendBuffer {
     return this.lane.isUrgent ? this.spool.index.nextUrgent(from) : from;
   }
 
-  judge(record: SpoolRecord): Verdict {
+  judge(record: SpoolRecord): Decision {
     return this.hub.judge(record, this.output, this.lane.isUrgent);
   }
 
@@ -108,26 +112,27 @@ export class SendBuffer {
   // Moves of queued and skipped messages.
 
   /** Deals with a message unless it is `wanted` or must `wait`. An early visit only looks. */
-  visit(record: SpoolRecord, isEarly: boolean): Verdict | null {
+  visit(record: SpoolRecord, isEarly: boolean): Decision | null {
     const { seq } = record;
     const hold = this.lane.holds.of(record);
     if (hold !== undefined) hold.first = Math.min(hold.first, seq);
     if (hold !== undefined || !this.isOurs(record) || this.flights.isAhead(seq)) return null;
-    const verdict = this.judge(record);
+    const decision = this.judge(record);
+    const { verdict } = decision;
     if (verdict === "wanted" && this.cursor.releasedOf(record)?.isConfirmed === true) {
       this.#confirm(seq, false);
       return null;
     }
-    if (verdict === "wanted" || verdict === "wait" || isEarly) return verdict;
+    if (verdict === "wanted" || verdict === "wait" || isEarly) return decision;
     this.skipped.add(record, verdict, this.hub.now);
-    if (verdict === "blocked") this.#noteBlocked(record);
-    return verdict;
+    if (verdict === "blocked") this.#noteBlocked(record, decision);
+    return decision;
   }
 
-  /** Takes room for the message that was judged last. Returns false, and holds the subject, if its stream is full again. */
-  takeRoom(record: SpoolRecord): boolean {
+  /** Takes room for a wanted message. Returns false, and holds the subject, if its stream is full again. */
+  takeRoom(record: SpoolRecord, decision: Decision): boolean {
     const { holds } = this.lane;
-    const cause = this.cursor.takeRoom(this.hub.judged);
+    const cause = this.cursor.takeRoom(decision.record);
     if (cause === null) return true;
     holds.addUnsent(record, cause, this.hub.now);
     this.cursor.heldAgain(holds.of(record));
@@ -181,8 +186,7 @@ export class SendBuffer {
     if (this.spool.index.latest.list.some((one) => collide(one, pattern))) this.cursor.place = 0;
   }
 
-  #noteBlocked(record: SpoolRecord): void {
-    const { obstacle, mayReconsider } = this.hub;
+  #noteBlocked(record: SpoolRecord, { obstacle, mayReconsider }: Decision): void {
     if (mayReconsider) this.skipped.awaitDecision(record.seq);
     if (obstacle === "") return;
     if (obstacle === this.#blocked.obstacle && this.spool.queue.has(this.#blocked.seq)) return;
@@ -301,7 +305,7 @@ export class SendBuffer {
     const confirmation = isStored ? this.hub.decide(record) : BY_ACK;
     if (confirmation === BY_PONG || confirmation === BY_ACK) queue.decide(row, confirmation);
     // An undecided message would block the queue for long.
-    else if (this.hub.isDecisionFar) this.#fail(queue, row, null);
+    else if (this.hub.auto?.isDecisionFar === true) this.#fail(queue, row, null);
   }
 
   #timeOut(queue: FlightQueue): void {

@@ -261,7 +261,7 @@ class Line extends PlainLink implements LaneOutput {
     const before = this.#interest;
     this.#interest = subjects as Latin1[];
     for (const subject of this.#interest.filter((one) => !before.includes(one))) {
-      this.hub.subscribed(subject);
+      this.hub.auto?.subscribed(subject);
       this.#server.h.spool.reconsider(subject);
     }
   }
