@@ -77,6 +77,8 @@ const STATE_JSON = json.record("state", {
   status_debt: int,
   /** The losses and problems of the last status that the hub has stored. */
   reported: json.string,
+  /** The values of `receipt_at` when the last statuses ignored the budget or the pause. */
+  alarms: json.listOf(int),
 });
 
 export type State = json.ValueOf<typeof STATE_JSON>;

@@ -1,6 +1,7 @@
 /** Decides when a device publishes its status: at link-up, on an important change, while its clock differs from the hub's, and hourly. */
 import { type Millis, utf8Bytes } from "../../core/index.ts";
 import { MAX_STATUS_BYTES, type Status } from "../contract/status.ts";
+import type { State } from "./records.ts";
 
 const HOUR: Millis = 3_600_000;
 /** No 24 hours cost more than the sum of these two, which stays below 30 KB. */
@@ -26,8 +27,7 @@ const CLOCK_PAUSES: readonly Millis[] = [20_000, 70_000, 240_000, 900_000];
 
 export interface ReporterOwner {
   readonly name: string;
-  /** `reported` outlives a restart. */
-  readonly state: { reported: string };
+  readonly state: Pick<State, "reported" | "alarms" | "receipt_at">;
   status(): Status;
   /** It may read the disk, so it is added only to a status that is due. */
   history(asked: number, isFull: boolean): string;
@@ -48,8 +48,6 @@ export class Reporter {
   #isRequested = false;
   #pause = MIN_PAUSE;
   #hasNewHistory = false;
-  /** When the last statuses ignored the budget or the pause. */
-  #alarms: Millis[] = [];
   /** The hub's time minus the device's date, and the `CLOCK_PAUSES` that are left for that difference. */
   #clockLead: Millis = 0;
   #clockPauses: Millis[] = [];
@@ -109,7 +107,7 @@ export class Reporter {
     const mayRepeat = silence >= this.#pause;
     const needsTime = silence >= (this.#clockPauses[0] ?? Infinity);
     const status = this.#owner.status();
-    const isAlarm = this.#isAlarm(status, now);
+    const isAlarm = this.#isAlarm(status);
     if (!mayRepeat && !this.#isLinkNew && !needsTime && !isAlarm) return;
     const hasChanged = this.#sent === null ? hasNews(status) : differs(this.#sent, status);
     const isLost = this.#awaitsReceipt && mayRepeat && silence >= RECEIPT_TIMEOUT;
@@ -121,26 +119,30 @@ export class Reporter {
     const debt = this.debt(now) + size + OVERHEAD_BYTES;
     const isOverdrawn = debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES);
     if (isOverdrawn && !isAlarm) return;
+    const { state } = this.#owner;
     if (isOverdrawn || (isAlarm && !mayRepeat && !this.#isLinkNew))
-      this.#alarms = [...this.#alarms, now].slice(-MAX_ALARMS);
+      state.alarms = [...state.alarms, state.receipt_at].slice(-MAX_ALARMS);
     this.#hasNewHistory = false;
     if (needsTime) this.#clockPauses.shift();
     if (silence >= HOUR) this.#pause = MIN_PAUSE;
     else if (!this.#isLinkNew && (isImportant || isLost))
       this.#pause = Math.min(HOUR, 2 * (isLost ? silence : this.#pause));
-    [this.#debt, this.#sentAt, this.#sent, this.#isLinkNew] = [debt, now, status, false];
+    // An alarm must not delay the hourly statuses after it.
+    this.#debt = isOverdrawn ? this.debt(now) : debt;
+    [this.#sentAt, this.#sent, this.#isLinkNew] = [now, status, false];
     this.#awaitsReceipt = this.#owner.send(text, this.#awaitsReceipt);
   }
 
-  /** Whether the hub has yet to learn of a loss or problem. A count that only grows is news once for each link. */
-  #isAlarm(status: Status, now: Millis): boolean {
-    if (now - (this.#alarms.at(-MAX_ALARMS) ?? -Infinity) < 24 * HOUR) return false;
+  /** Whether the hub has yet to learn of a loss or problem. More lost readings are news once for each link. */
+  #isAlarm(status: Status): boolean {
+    const { state } = this.#owner;
+    // Only the hub's dates measure a day across restarts.
+    const oldest = state.alarms.at(-MAX_ALARMS) ?? -Infinity;
+    if (Math.abs(state.receipt_at - oldest) < 24 * HOUR) return false;
     if (this.#hasNewHistory) return true;
     const [lost, ...codes] = alarmsOf(status);
     const [reported, ...known] =
-      this.#isLinkNew || this.#sent === null
-        ? this.#owner.state.reported.split(" ")
-        : alarmsOf(this.#sent);
+      this.#isLinkNew || this.#sent === null ? state.reported.split(" ") : alarmsOf(this.#sent);
     const hasGrown = this.#isLinkNew && Number(lost) > Number(reported);
     return hasGrown || codes.some((code) => !known.includes(code));
   }
@@ -153,9 +155,11 @@ export class Reporter {
   }
 }
 
-/** The number of lost messages, their causes, and the codes of the problems. */
+/** The number of lost readings, the causes of all losses, and the codes of the problems. */
 function alarmsOf({ discards = {}, problems = [] }: Status): string[] {
-  const lost = Object.values(discards).reduce((sum, count) => sum + count, 0);
+  const lost = Object.entries(discards)
+    .filter(([cause]) => !cause.startsWith("command_"))
+    .reduce((sum, [, count]) => sum + count, 0);
   return [String(lost), ...Object.keys(discards), ...problems.map(({ code = "" }) => code)];
 }
 

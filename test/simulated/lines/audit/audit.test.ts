@@ -220,6 +220,32 @@ test("the first status with a loss goes out although a flapping link has used up
   ok(a.site.statuses.length - length < 15, "the other links get no status");
 });
 
+test("restarts do not renew the four daily statuses beyond the budget, and a day does", async (t) => {
+  const a = await Audited.start(t, "max_msgs: 3");
+  const reportsLoss = async (): Promise<boolean> => {
+    const { length } = a.site.statuses;
+    await a.cut();
+    await a.publish(4);
+    await a.mend();
+    return a.site.statuses.length > length;
+  };
+  const useUpBudget = async (): Promise<void> => {
+    for (let n = 0; await reportsLoss(); n++) ok(n < 14);
+  };
+  await useUpBudget();
+  await a.site.stopDevice();
+  await a.site.wake();
+  await a.drained();
+  equal(await reportsLoss(), false);
+  await a.site.stopDevice();
+  await run(DAY);
+  await a.site.wake();
+  await a.drained();
+  const { length } = a.site.statuses;
+  await useUpBudget();
+  ok(a.site.statuses.length - length >= 10, "the budget alone has room for eight");
+});
+
 test("a device without keep_delivered says why it cannot repair", async (t) => {
   const a = await Audited.start(t, "keep_delivered: 0");
   const backup = await a.restartHub();
