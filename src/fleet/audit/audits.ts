@@ -19,6 +19,8 @@ const [MAX_ANSWERS, ANSWER_INTERVAL]: readonly [number, Millis] = [200, 60_000];
 /** The spool that has a device's readings. */
 export interface Readings {
   readonly lastSeq: number;
+  /** The previous run had no clean stop. */
+  readonly followsCrash: boolean;
   /** The oldest message that waits, or Infinity. */
   readonly firstWaiting: number;
   /** The status's `history`. */

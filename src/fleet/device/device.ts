@@ -151,7 +151,9 @@ export class Device implements HubLinkOwner {
 
   /** `asked` is the spool's last sequence at the question. */
   answerAudit(asked: number): void {
-    if (this.hub !== null) this.#reporter.sendNow(this.host.now(), asked);
+    if (this.hub === null) return;
+    this.#reporter.sendNow(this.host.now(), asked);
+    this.queue.sync(() => {});
   }
 
   otherStoreSeen(since: number): void {
@@ -337,8 +339,9 @@ export class Device implements HubLinkOwner {
     const { queue, hub } = this;
     queue.state.unconfirmed_statuses++;
     queue.save();
-    // After a power cut, an audit would otherwise take this status for that of another disk.
-    if (queue.state.unconfirmed_statuses === 1 && this.host.readings() !== null)
+    // If a power cut takes this note before the queue's next sync, the status passes for another disk's.
+    // Only a device whose short contacts end in power cuts would meet that often.
+    if (queue.state.unconfirmed_statuses === 1 && this.host.readings()?.followsCrash === true)
       queue.sync(() => {});
     // A stream that `frond fleet init` has made sends a receipt by itself, but no refusal.
     const wantsAck = isRetry || queue.state.max_age === 0 || this.host.isTimeWaitExtended();

@@ -13,6 +13,7 @@ export function readingsOf({ spool }: AttachedSpool): Readings {
   const { queue } = spool;
   return {
     lastSeq: queue.log.lastSeq,
+    followsCrash: queue.history.followsCrash,
     get firstWaiting() {
       return queue.log.index.next(0) || Infinity;
     },

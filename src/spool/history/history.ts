@@ -49,6 +49,8 @@ export interface HistoryClocks {
 export class History {
   /** How this run's IDs start: with the names of the spool and of the run. It is empty outside a fleet. */
   idPrefix = "";
+  /** A fleet's previous run had no clean stop. */
+  readonly followsCrash: boolean;
   readonly #log: Log;
   readonly #clocks: HistoryClocks;
   #origin: HistoryRun;
@@ -83,6 +85,7 @@ export class History {
     this.#origin = saved?.origin ?? { name: "", first: 0, date: 0 };
     this.#runs = [...(saved?.runs ?? [])];
     this.#end = saved ?? { last: -1, lastDate: 0 };
+    this.followsCrash = this.isAudited && this.#end.last < 0;
     this.#closed = [...(saved?.entries ?? [])];
     // A torn write may have saved only the first note, which then has these entries too.
     const isClosed = (open: HistoryEntry): boolean =>

@@ -158,6 +158,24 @@ test("power cuts that lose no reading leave the record complete", async (t) => {
   }
 });
 
+test("a status costs a second sync only after a power cut, which then causes no doubt", async (t) => {
+  const a = await Audited.start(t);
+  await a.deliver(3);
+  await run(HOUR);
+  const [{ syncs }, { length }] = [a.site.disk.counts, a.site.statuses];
+  await run(3 * HOUR);
+  deepEqual([a.site.disk.counts.syncs - syncs, a.site.statuses.length - length], [3, 3]);
+  for (let n = 0; n < 3; n++) {
+    await a.site.cutPower();
+    await run(10 * SECOND);
+    const { length: before } = a.site.statuses;
+    await a.site.wake();
+    await a.site.until("a status", () => a.site.statuses.length > before, MINUTE);
+  }
+  await a.drained();
+  equal(await a.summary(), "complete");
+});
+
 test("a card that has sent only a status leaves its time unknown too", async (t) => {
   const a = await Audited.start(t);
   await a.cut();
