@@ -32,17 +32,9 @@ interface AuditRow {
     };
 }
 
-/** The lasting faults that a device finds itself. */
-type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "unanswerable_request" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting" | "mirror_diverged" | "mirror_failing";
-
-/** What the manager concludes about a device. `other` is a reported problem without a known code. */
-type FoundProblemCode = "discards" | "spool_near_limit" | "credentials_expiring" | "credentials_expired" | "credentials_revoked" | "away_too_long" | "store_changed" | "consumer_settings" | "unreadable_status" | "other";
-type HubProblemCode = "stream_full" | "account_full" | "stray_commands" | "stale_max_age" | "ttl_refused" | "super_cluster";
-type ProblemCode = DeviceProblemCode | FoundProblemCode | HubProblemCode;
+/** A fault of a device or of the hub. */
 interface Problem {
     readonly code: ProblemCode;
-    /** Names a problem that is newer than the members of `ProblemCode`. Its `code` is `other`. */
-    readonly subcode?: string;
     readonly scope: "device" | "hub";
     /** A sentence that can contain the device's own text: escape it. */
     readonly text: string;
@@ -50,6 +42,17 @@ interface Problem {
     /** The names of the members or fronts that have the problem, if it is one of single machines. */
     readonly servers?: readonly string[];
 }
+interface ProblemRow {
+    readonly scope: "device" | "hub";
+    /** When the problem is listed. */
+    readonly meaning: string;
+    /** A remedy never contains a device's name, which may be unsafe to paste into a shell. */
+    readonly remedy: string;
+}
+/** The manual prints these rows. Devices' statuses and users' alerts contain the codes, so a code never changes. */
+declare const PROBLEMS: Readonly<Record<"account_full" | "away_too_long" | "change_waiting" | "consumer_limit" | "consumer_offline" | "consumer_settings" | "credentials_expired" | "credentials_expiring" | "credentials_revoked" | "data_flood" | "discards" | "duplicate_device" | "duplicate_window" | "excluded_subject" | "failing_command" | "front_lacks_revocations" | "front_missing" | "hub_authority_expiring" | "hub_certificate_expiring" | "hub_consumer_offline" | "hub_disk_low" | "hub_expiry_delayed" | "hub_refuses_writes" | "hub_unclean_stop" | "member_missing" | "mirror_diverged" | "mirror_failing" | "missing_permission" | "no_quorum" | "not_added" | "other" | "oversized_command" | "queue_full" | "readings_denied" | "readings_waiting" | "result_flood" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "spool_near_limit" | "stale_max_age" | "store_changed" | "store_failed" | "stray_commands" | "stream_failed" | "stream_full" | "stream_offline" | "subject_flood" | "super_cluster" | "ttl_refused" | "unanswerable_request" | "unreadable_status" | "wrong_clock", ProblemRow>>;
+/** A later release may add codes. */
+type ProblemCode = keyof typeof PROBLEMS;
 
 /** The states that a device publishes. The manager derives all others. */
 type ResultState = "done" | "failed" | "timeout" | "expired";

@@ -24,7 +24,7 @@ import {
 import { createProgram } from "../../src/cli/frond/program.ts";
 import { VERBS } from "../../src/cli/frond/verbs.ts";
 import { usageText } from "../../src/cli/server/usage.ts";
-import { PROBLEM_MEANINGS, problemOf } from "../../src/fleet/contract/problems.ts";
+import { PROBLEMS } from "../../src/fleet/contract/problems.ts";
 import { eventCells, memberCells } from "./library-tables.mjs";
 
 const path = (/** @type {string} */ name) => new URL(`../../${name}`, import.meta.url);
@@ -142,16 +142,12 @@ const remedyText = (remedy) =>
       page ? `[${posix.basename(page)}](../${page})` : `\`${command ?? name}\``,
   );
 
-const problemRows = Object.entries(PROBLEM_MEANINGS).map(([name, meaning]) => {
-  const code = /** @type {keyof typeof PROBLEM_MEANINGS} */ (name);
-  const { subcode, scope, remedy } = problemOf(code, meaning);
-  return [
-    `\`${code}\`${subcode ? " (subcode)" : ""}`,
-    scope,
-    `${meaning}.`,
-    `${remedyText(remedy)}.`,
-  ];
-});
+const problemRows = Object.entries(PROBLEMS).map(([code, { scope, meaning, remedy }]) => [
+  `\`${code}\``,
+  scope,
+  `${meaning}.`,
+  `${remedyText(remedy)}.`,
+]);
 
 const LIBRARY_TYPES = [
   "StartOptions",

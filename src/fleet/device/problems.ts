@@ -1,7 +1,8 @@
 /** Finds the lasting faults of a device's link, queue and programs, and logs each when it begins. */
 import { counted, goQuote, type Millis } from "../../core/index.ts";
 import { ACK_WAIT } from "../contract/names.ts";
-import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
+import type { ProblemCode } from "../contract/problems.ts";
+import type { DeviceProblem } from "../contract/status.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { DeviceHost } from "./host.ts";
 import type { HubLink } from "./hub-link.ts";
@@ -69,7 +70,7 @@ export class Problems {
     const { failing, waiting } = this.#dispatcher;
     const [[refused], { unanswerable }] = [waiting.refused, waiting];
     const twin = host.twin();
-    const found: (readonly [DeviceProblemCode, string | false | undefined])[] = [
+    const found: (readonly [ProblemCode, string | false | undefined])[] = [
       ["missing_permission", missing.length > 0 && `may not ${missing.join(", or ")}`],
       [
         "oversized_command",

@@ -49,7 +49,7 @@ function deniedReadings({ hub }: Device, { options }: Remote, now: Millis): Devi
 }
 
 /** The first of the device's own streams that fails `/healthz`. MQTT's clients depend on some of them. */
-function failedStream({ jetstream }: FleetServer): { code: string; text: string }[] {
+function failedStream({ jetstream }: FleetServer): DeviceProblem[] {
   const view = jetstream.service?.view;
   for (const name of view?.accountNames() ?? []) {
     const account = view?.account(name);
@@ -59,12 +59,12 @@ function failedStream({ jetstream }: FleetServer): { code: string; text: string 
   return [];
 }
 
-function wrongClock(server: FleetServer, { identity }: Remote): { code: string; text: string }[] {
+function wrongClock(server: FleetServer, { identity }: Remote): DeviceProblem[] {
   const fault = server.spools.service?.ofRemote(identity)?.spool.times?.clock.fault;
   return fault ? [{ code: "wrong_clock", text: `has a clock that is ${fault}: it needs NTP` }] : [];
 }
 
-function waitingChange({ changeDelay }: Device): { code: string; text: string }[] {
+function waitingChange({ changeDelay }: Device): DeviceProblem[] {
   const text = `cannot finish a configuration change, because ${changeDelay}`;
   return changeDelay === "" ? [] : [{ code: "change_waiting", text }];
 }

@@ -115,7 +115,7 @@ for (const kind of [natsServer, natsServer210]) {
       await api.call("STREAM.DELETE.FLEET_COMMANDS");
       await api.call("STREAM.CREATE.FLEET_COMMANDS", { ...stream.config, max_consumers: 100_000 });
       const warns = async () =>
-        (await fleet.list()).problems.some(({ subcode }) => subcode === "consumer_limit");
+        (await fleet.list()).problems.some(({ code }) => code === "consumer_limit");
       equal(await warns(), false);
       writeFileSync(join(hub.dir, "server.conf"), limited);
       hub.child.kill("SIGHUP");

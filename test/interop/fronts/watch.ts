@@ -1,10 +1,8 @@
 /** What an operator sees of a fleet: the list, the metrics of `frond fleet serve`, and the example alerts. */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { problemOf } from "../../../src/fleet/contract/problems.ts";
+import { type ProblemCode, problemOf } from "../../../src/fleet/contract/problems.ts";
 import { checkAlerts } from "../fleet-office/alert-rules.ts";
 import { eventually, type FrontedFleet, type Machine } from "./site.ts";
-
-type Code = Parameters<typeof problemOf>[0];
 
 const COMPLETE = /^frond_fleet_complete 1$/m;
 const NO_FAULT = /^frond_device_up.* 0$|^frond_device_problem\{/m;
@@ -78,7 +76,7 @@ export class Watch {
    * Waits until this is the only problem. The list must name the machine and the remedy and exit
    * with 0, and the problem's alert must fire. Resolves with the scrape.
    */
-  async shows(code: Code, machine: Machine, detail = /./): Promise<string> {
+  async shows(code: ProblemCode, machine: Machine, detail = /./): Promise<string> {
     const name = machine.serverName;
     ok(name);
     const { remedy } = problemOf(code, "");

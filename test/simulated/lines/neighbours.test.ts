@@ -176,7 +176,7 @@ async function play(t: TestContext, fault: Fault, seed: number, confine: string)
   harm.push(...log.filter((line) => line.includes("replaced this link")));
   return {
     harm,
-    problems: list.problems.map(({ subcode, text }) => `${subcode} ${text}`).join("\n"),
+    problems: list.problems.map(({ code, text }) => `${code} ${text}`).join("\n"),
   };
 }
 

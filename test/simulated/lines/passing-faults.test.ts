@@ -260,7 +260,7 @@ test("the office lists a device whose own stream refuses writes, until that ends
   );
   await run(10 * MINUTE);
   const [problem] = await problems();
-  deepEqual([problem?.subcode, site.statuses.length], ["stream_failed", length + 1]);
+  deepEqual([problem?.code, site.statuses.length], ["stream_failed", length + 1]);
   match(problem?.text ?? "", /LOCAL.*input\/output error/);
   mock.restore();
   await run(MINUTE);

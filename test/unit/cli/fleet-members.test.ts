@@ -18,7 +18,7 @@ function problems(replicas: readonly Replica[], led?: number): string[] {
   const cluster = { replicas, ...(led !== undefined && { leader: "a", leader_since: since }) };
   const stream = { config: { name: "READINGS" }, ts: new Date(1e6).toISOString(), cluster };
   return membersOf([stream as StreamInfo]).problems.map(
-    ({ subcode, servers = [] }) => `${subcode} ${servers.join()}`,
+    ({ code, servers = [] }) => `${code} ${servers.join()}`,
   );
 }
 

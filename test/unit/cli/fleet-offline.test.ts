@@ -86,7 +86,7 @@ test("the list names an offline consumer, and serves the other devices", async (
   deepEqual(problems, []);
   const b = devices.find(({ name }) => name === "b");
   deepEqual(
-    b?.problems.map(({ subcode }) => subcode),
+    b?.problems.map(({ code }) => code),
     ["consumer_offline"],
   );
   equal(devices.find(({ name }) => name === "a")?.state, "offline");
@@ -102,7 +102,7 @@ test("the list names the offline consumer of a program that reads the readings",
   const { fleet } = await hubWithout(t, "ingest");
   const { problems } = await fleet.list();
   deepEqual(
-    problems.map(({ subcode, text }) => [subcode, text]),
+    problems.map(({ code, text }) => [code, text]),
     [["hub_consumer_offline", "The consumer ingest of READINGS is offline: damaged inode"]],
   );
 });

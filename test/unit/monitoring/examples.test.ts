@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { PROBLEMS } from "../../../src/fleet/contract/problems.ts";
 import type { Server } from "../../../src/server/index.ts";
 import { example, grafanaDashboard, startServers } from "../server/monitored-site.ts";
 import { samplesOf } from "../../support/prometheus.ts";
@@ -67,6 +68,14 @@ function problemsOf(expr: string, shown: readonly string[], series: Series): str
   }
   return problems;
 }
+
+test("the alerts name only problems that exist", () => {
+  const codes = captures(example("alerts.yml"), /\bcode[=!]~?"(.*?)"/g).flatMap((one) =>
+    one.split("|"),
+  );
+  assert.ok(codes.length > 0);
+  for (const code of codes) assert.ok(Object.hasOwn(PROBLEMS, code), code);
+});
 
 test("every metric and label in examples/monitoring is in a real scrape", async (t) => {
   const servers = await startServers(t);

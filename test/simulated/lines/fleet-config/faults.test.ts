@@ -102,7 +102,7 @@ test("a change whose proof ends the link is tried ever less often, and gives way
   ok(tries > 3 && tries < 20, `${tries} tries`);
   const problem = async () =>
     (await finished(site.manager.list())).devices[0]?.problems.find(
-      ({ subcode }) => subcode === "change_waiting",
+      ({ code }) => code === "change_waiting",
     );
   match((await problem())?.text ?? "", /configuration change, because the link ended/);
   site.subscribe();

@@ -234,6 +234,11 @@ const PROBLEMS: [string, string[], Partial<Parameters<typeof deviceRow>[1]>][] =
     ["queue_full", "other"],
     says({ problems: [{ code: "queue_full" }, { code: "constructor" }] }),
   ],
+  [
+    "reports each problem under its own code, but none of the hub",
+    ["wrong_clock", "stream_failed", "other"],
+    says({ problems: [{ code: "wrong_clock" }, { code: "stream_failed" }, { code: "no_quorum" }] }),
+  ],
   ["was not added", ["not_added"], { consumer: undefined, ...says(NOT_ADDED) }],
   [
     "was added since its status",

@@ -12,7 +12,7 @@ import { WIRE_ERRORS } from "../../../../src/core/protocol/errors.ts";
 import * as verbs from "../../../../src/core/protocol/verbs.ts";
 import { CONFIG_SUBJECT } from "../../../../src/fleet/contract/change.ts";
 import * as fleet from "../../../../src/fleet/contract/names.ts";
-import { PROBLEM_MEANINGS, problemOf } from "../../../../src/fleet/contract/problems.ts";
+import { PROBLEMS } from "../../../../src/fleet/contract/problems.ts";
 import { READINGS_STREAM, readingsPrefix } from "../../../../src/fleet/contract/readings.ts";
 import { API_ERRORS } from "../../../../src/jetstream/base/error-table.ts";
 import { ServiceBlock } from "../../../../src/service/options.ts";
@@ -118,7 +118,6 @@ export const limitNames = (): string[] => Object.keys(LIMIT_NOTICES).map((name) 
 /** A fleet's streams, subjects, permissions and problem codes. */
 export function fleetNames(): string[] {
   const streams = [fleet.COMMANDS_STREAM, fleet.STATUS_STREAM, fleet.RESULTS_STREAM];
-  const codes = Object.keys(PROBLEM_MEANINGS) as (keyof typeof PROBLEM_MEANINGS)[];
   return [
     ...[...streams, READINGS_STREAM].map((name) => `stream ${name}`),
     ...[
@@ -132,8 +131,6 @@ export function fleetNames(): string[] {
     ...Object.entries(fleet.devicePermissions("NAME")).flatMap(([right, subjects]) =>
       subjects.map((subject) => `device may ${right} ${subject}`),
     ),
-    ...codes
-      .map((name) => problemOf(name, ""))
-      .map(({ scope, code, subcode = "" }) => `problem of a ${scope} ${code} ${subcode}`.trim()),
+    ...Object.entries(PROBLEMS).map(([code, { scope }]) => `problem of a ${scope} ${code}`),
   ];
 }

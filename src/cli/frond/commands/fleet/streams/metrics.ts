@@ -136,14 +136,14 @@ function addProblems(
   const hub = out.metric("frond_fleet_problem", "gauge", "1 for each problem of the hub.");
   // With a series for each machine, the outages of a rolling restart do not add up to an alert.
   const ofHub = problems.flatMap(
-    ({ code, subcode = code, remedy, servers }) =>
-      servers?.map((server_name) => labelSet({ code: subcode, remedy, server_name })) ??
-      labelSet({ code: subcode, remedy }),
+    ({ code, remedy, servers }) =>
+      servers?.map((server_name) => labelSet({ code, remedy, server_name })) ??
+      labelSet({ code, remedy }),
   );
   for (const labels of new Set(ofHub)) hub.add(labels, 1);
   const own = out.metric("frond_device_problem", "gauge", "1 for each problem of a device.");
   const all = devices.flatMap(({ name, problems: found }) =>
-    found.map(({ code, subcode = code, remedy }) => labelSet({ name, code: subcode, remedy })),
+    found.map(({ code, remedy }) => labelSet({ name, code, remedy })),
   );
   for (const labels of new Set(all)) own.add(labels, 1);
 }
