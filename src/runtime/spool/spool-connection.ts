@@ -319,10 +319,7 @@ export class SpoolConnection implements Connection {
     if (isOfRequest) {
       if (id === this.#unanswered) this.#unanswered = 0;
       hub.requests.answer(id, textOf(bytes.subarray(start, end)));
-    } else {
-      batches?.answerOne(id, bytes, start, end);
-      hub.answer(id, isOfRetry, bytes, start, end);
-    }
+    } else this.#owner.spool.readAnswer(id, isOfRetry, bytes, start, end);
     return at + 1 < subjectEnd ? this.#forPublisher(m, at + 1) : null;
   }
 

@@ -235,7 +235,7 @@ export class Batches {
     else this.#finished(batch, count);
   }
 
-  /** Takes the answer to a message that went alone, or that the other end has taken for such a one. Call it before `Hub.answer`. */
+  /** Takes the answer to a message that went alone, or that the other end has taken for such a one. */
   answerOne(seq: number, bytes: Uint8Array, start: number, end: number): void {
     const answer = this.#filter.isWatching(seq) ? readBatchAnswer(bytes, start, end) : null;
     if (answer === null) return;

@@ -310,7 +310,7 @@ class Line extends PlainLink implements LaneOutput {
       this.down.push(() =>
         batch
           ? this.#server.h.spool.batches?.answer(batch.id, batch.count, bytes, 0, bytes.length)
-          : this.hub.answer(seq, kind === "retry", bytes, 0, bytes.length),
+          : this.#server.h.spool.readAnswer(seq, kind === "retry", bytes, 0, bytes.length),
       );
     };
     const isMarked = (batch?.id ?? 0) < 0 ? mark === "000" : mark !== "";
