@@ -1,5 +1,5 @@
 #!/bin/sh
-# Answers files.put, files.get and files.part on a device, for frond-files.service. docs/fleets/files.md explains it.
+# Answers files.put, files.get and files.part on a device, for frond-files.service. docs/fleets/fleet-recipes.md explains it.
 # The output is the answer, and an exit code other than 0 fails the request.
 #
 # The unit sets FILES_URL, FILES_KEY and FILES_FROM. In its working directory, `inbox` has the

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sends a file to a fleet's devices, or fetches one. It runs at the office, and docs/fleets/files.md explains it.
+# Sends a file to a fleet's devices, or fetches one. It runs at the office, and docs/fleets/fleet-recipes.md explains it.
 #
 #     files.sh put DEVICES FILE ID
 #     files.sh get DEVICE NAME ID

@@ -1,6 +1,6 @@
 /**
  * Runs the examples of `examples/runners` with the programs that they are for, which are no dependencies of Frond: Vitest,
- * Jest, Express, NestJS, Moleculer, TypeScript; the commands of `docs/library/bundling.md`; and the library's tests in Bun and Deno.
+ * Jest, Express, NestJS, Moleculer, TypeScript; the commands of `docs/library/api.md`; and the library's tests in Bun and Deno.
  * They are installed once, below `.reference`.
  */
 import { spawnSync } from "node:child_process";
@@ -56,11 +56,11 @@ const LIBRARY_TESTS = [
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Each block of commands, by its heading. */
-const BUNDLING = readFileSync(`${root}/docs/library/bundling.md`, "utf8")
-  .split("\n## ")
+const BUNDLING = readFileSync(`${root}/docs/library/api.md`, "utf8")
+  .split("\n### ")
   .flatMap((section) =>
     [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, commands = ""]) => ({
-      name: `docs/library/bundling.md, ${section.slice(0, section.indexOf("\n"))}`,
+      name: `docs/library/api.md, ${section.slice(0, section.indexOf("\n"))}`,
       command: ["sh", "-e", "-c", commands],
     })),
   );

@@ -39,13 +39,16 @@ const PAGES = {
   "docs/tutorial.md": () => true,
   "docs/fleets/fleets.md": () => true,
   "docs/links/roster.md": () => true,
-  "docs/server/global-service.md": () => true,
-  "docs/library/api.md": () => true,
+  // The later commands need other servers, a backup folder or the operator's offline key.
+  "docs/server/global-service.md": (/** @type {Block} */ { text }) =>
+    !/--hub |\/backups\/|--operator-key /.test(text),
+  // runners.mjs runs the commands for bundlers, Bun and Deno.
+  "docs/library/api.md": (/** @type {Block} */ { kind }) => kind !== "sh",
   "docs/library/api-reference.md": () => true,
   "docs/links/link-reference.md": () => true,
   "docs/server/auth.md": () => true,
   "docs/server/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
-  "docs/server/mqtt-ports.md": (/** @type {Block} */ { kind }) => kind === "js",
+  "docs/server/mqtt-reference.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
 const OTHER_MACHINE = /(--hub|-h) \S+\.example\.com/;
 const TIMEOUT_MS = 180_000;

@@ -124,7 +124,10 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
 
   test("the guide's sensors use a plain port and a TLS port, and only they need a password", async () => {
     equal(
-      sensor("pump-1", /^openssl req[^`]*/m.exec(textOf("docs/server/mqtt-ports.md"))?.[0] ?? ""),
+      sensor(
+        "pump-1",
+        /^openssl req[^`]*/m.exec(textOf("docs/server/mqtt-reference.md"))?.[0] ?? "",
+      ),
       0,
     );
     copyFileSync(join(device.root, "sensors.pem"), join(clone.root, "sensors.pem"));

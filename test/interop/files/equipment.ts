@@ -1,4 +1,4 @@
-/** What both tests of docs/fleets/files.md need: the signing key, and a web server on a bad line. */
+/** What both tests of "Send and fetch files" in docs/fleets/fleet-recipes.md need: the signing key, and a web server on a bad line. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ export function makeKey(t: TestContext, home: string): void {
   writeFileSync(join(home, ".gnupg/gpg.conf"), 'batch\npinentry-mode loopback\npassphrase ""\n');
   const env = { HOME: home, PATH: process.env["PATH"] };
   t.after(() => spawnSync("gpgconf", ["--kill", "gpg-agent"], { env }));
-  const script = blockOf("fleets/files", "--quick-generate-key");
+  const script = blockOf("fleets/fleet-recipes", "--quick-generate-key 'Acme files'");
   execFileSync("sh", ["-ec", script], { cwd: home, env, stdio: "pipe" });
 }
 

@@ -1,4 +1,4 @@
-/** Follows docs/fleets/files.md in a generated fleet, with lines that break and a device that is killed. */
+/** Follows "Send and fetch files" in docs/fleets/fleet-recipes.md in a generated fleet, with lines that break and a device that is killed. */
 import { deepEqual, equal } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -15,8 +15,8 @@ import { BadWebServer, makeKey, standIn, WITH_TOOLS } from "./equipment.ts";
 
 const UNIT = "examples/fleet/frond-files.service";
 const [MODEL, LOG] = [randomBytes(1_000_000), randomBytes(150_000)];
-const [PUT = "", AWAIT_PUT = ""] = blockOf("fleets/files", "files.sh put").split("\n");
-const GET = blockOf("fleets/files", "files.sh get");
+const [PUT = "", AWAIT_PUT = ""] = blockOf("fleets/fleet-recipes", "files.sh put").split("\n");
+const GET = blockOf("fleets/fleet-recipes", "files.sh get");
 
 /** The first `dd` for a part waits while the file `hold-N` exists, and creates `held-N`. */
 const HOLDING_DD = `n=\${3#skip=}
@@ -79,7 +79,7 @@ class Fleet {
   }
 
   office(script: string): Running {
-    const variables = blockOf("fleets/files", "export NATS_CONTEXT");
+    const variables = blockOf("fleets/fleet-recipes", "export NATS_CONTEXT");
     return this.#start(variables.replace(/root@.*html/, this.web.folder) + script);
   }
 

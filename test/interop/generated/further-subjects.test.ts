@@ -122,7 +122,7 @@ test("keys edit keeps what a device needs, and the stream drops an MQTT 5 sensor
   site.install("pump-1");
   await site.start("pump-1");
   const [, name = "", id = ""] =
-    /user-property (\S+) (\S+)/.exec(blockOf("links/once", "mosquitto_pub")) ?? [];
+    /user-property (\S+) (\S+)/.exec(blockOf("links/spool", "mosquitto_pub")) ?? [];
   const sensor = await connectAsync({
     port: site.ports.deviceMqttPort,
     host: "127.0.0.1",

@@ -1,4 +1,4 @@
-/** Everything that `docs/operating/stability.md` promises to keep, and that the snapshots in `names` list, still exists. */
+/** Everything that `docs/operating/upgrading.md` promises to keep, and that the snapshots in `names` list, still exists. */
 import { deepEqual, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

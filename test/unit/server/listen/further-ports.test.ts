@@ -44,7 +44,7 @@ function startFile(t: TestContext, text: string) {
 
 /** Starts a block of the manual. Only its addresses and paths change. */
 function startExample(t: TestContext, pattern: RegExp) {
-  const page = readFileSync(join(ROOT, "docs/server/mqtt-ports.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/server/mqtt-reference.md"), "utf8");
   const blocks = [...page.matchAll(/^```\w*\n([^]*?)^```/gm)].map(([, text = ""]) => text);
   const text = (blocks.find((one) => pattern.test(one)) ?? "")
     .replace(":4222", ":-1")
