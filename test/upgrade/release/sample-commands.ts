@@ -30,6 +30,8 @@ export function commandHub(storeDir: string, ...alsoPublish: string[]): Promise<
   ];
   return startServer({
     serverName: "hub",
+    // A recorded store grows older each day, and the list would report the delay as a problem.
+    serverMetadata: { "frond.expiry_delay": "0" },
     jetstream: { storeDir },
     accounts: { FLEET: { jetstream: true, users } },
     leafnodes: { port: -1 },
