@@ -105,6 +105,11 @@ test("without IndexedDB, a persistent spool is refused and one in memory works",
   await leaf.stop();
 });
 
+test("a page waits 10 s for a hub's first INFO, unless the remote sets a timeout", () => {
+  equal(new BrowserRemoteReader().remote({ url }).firstInfoTimeout, null);
+  equal(new LeafNode({}).platform.firstInfoTimeout, 10_000);
+});
+
 test("subscriptions have a memory limit", () => {
   const { engine } = new LeafNode({});
   equal(engine.limits.subscriptions.limit, 256 * 1024 * 1024);
