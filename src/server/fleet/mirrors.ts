@@ -60,12 +60,16 @@ export class MirrorRequests implements ServerRequests {
   readonly #others: ServerRequests | null;
   readonly #waiting = new Set<Command>();
   #isClosed = false;
+  #isBusy = false;
+  /** An earlier run may have deleted a mirror, and not created it. */
+  #isInterrupted: boolean;
 
   constructor(server: FleetServer, device: Device, account: string, others: ServerRequests | null) {
     this.#server = server;
     this.#device = device;
     this.#account = account;
     this.#others = others;
+    this.#isInterrupted = device.queue.mirrors.length > 0;
     for (const command of device.queue.commands.values())
       if (isOwn(command)) this.#waiting.add(command);
   }
@@ -95,21 +99,59 @@ export class MirrorRequests implements ServerRequests {
   }
 
   #begin(): void {
-    const { queue } = this.#device;
-    for (const command of this.#isClosed ? [] : this.#waiting) {
+    const [{ queue, host }, { service }] = [this.#device, this.#server.jetstream];
+    if (this.#isClosed || this.#isBusy) return;
+    if (this.#isInterrupted && service !== null) {
+      this.#isInterrupted = false;
+      return this.#recreate(queue.mirrors, false, (isDone, text) =>
+        host.log(isDone ? "notice" : "error", `Resumed the request ${MIRROR_SUBJECT}: ${text}`),
+      );
+    }
+    for (const command of this.#waiting) {
       const validity = queue.commands.has(command.seq) ? queue.screen(command) : "removed";
       if (validity === "removed") this.#waiting.delete(command);
       const content = validity === "valid" ? queue.read(command) : null;
       if (content === null) continue;
       this.#waiting.delete(command);
       const name = utf8Text(content.payload.subarray(0, MAX_NAME)).trim();
-      const { service } = this.#server.jetstream;
+      const metas = service?.divergedMirrors(this.#account, name) ?? null;
       if (service === null) this.#answer(command, "failed", "the device has no JetStream");
+      else if (metas === null)
+        this.#answer(command, "failed", `there is no mirror ${name}`.trimEnd());
+      else if (metas.length === 0)
+        this.#answer(command, "done", "no mirror has diverged, so nothing was deleted");
       else
-        service.recreateMirrors(this.#account, name, (isDone, text) =>
+        return this.#recreate(metas, true, (isDone, text) =>
           this.#answer(command, isDone ? "done" : "failed", text),
         );
     }
+  }
+
+  /** The queue holds the configurations while no stream does. After a failure, the next start creates the missing ones. */
+  #recreate(
+    metas: readonly string[],
+    mayDelete: boolean,
+    done: (isDone: boolean, text: string) => void,
+  ): void {
+    const { queue, host } = this.#device;
+    const others = queue.mirrors.filter((meta) => !metas.includes(meta));
+    const end = (isDone: boolean, text: string): void =>
+      host.defer(() => {
+        if (this.#isClosed) return;
+        this.#isBusy = false;
+        if (isDone) queue.mirrors = others;
+        done(isDone, text);
+        this.#begin();
+      });
+    this.#isBusy = true;
+    queue.mirrors = [...others, ...metas];
+    queue.sync((error) => {
+      const { service } = this.#server.jetstream;
+      if (this.#isClosed) return;
+      if (error === null && service !== null)
+        service.recreateMirrors(this.#account, metas, mayDelete, end);
+      else end(false, error?.message ?? "the device has no JetStream");
+    });
   }
 
   #answer(command: Command, state: "done" | "failed", text: string): void {
