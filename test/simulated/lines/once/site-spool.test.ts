@@ -314,3 +314,15 @@ slowTest("a machine that can send no more names the site's store_dir", async (t)
   equal((await chain.at("hub").api("STREAM.INFO.T")).state.messages, 135_000);
   deepEqual([local.count, local.repeats], [135_000, 0]);
 });
+
+test("a site sends its machines' backlog in batches", async (t) => {
+  const chain = await Chain.start(t, { site: "queue", siteRemote: "spool { batch: true }" });
+  chain.at("site").subscribe("t.>");
+  chain.cut();
+  await run(SECOND);
+  chain.publish(500);
+  await run(5 * SECOND);
+  await chain.expectAllOnce();
+  const confirmed = chain.spoolOf("site")?.state.batches?.confirmed ?? 0;
+  ok(confirmed > 400, `${confirmed} in batches`);
+});
