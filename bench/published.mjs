@@ -286,7 +286,7 @@ export const SLOW_LINKS = [
   slow("A reconnect", "reconnect", "nats-server"),
 ];
 
-/** The table of "Sizing a hub" in `docs/fleets/sizing.md`. */
+/** The returns of real devices in `results/README.md`. */
 export const HUBS = [
   figure(
     "A hub's peak memory when 1,000 devices return, TLS and `s2_fast`",
@@ -318,7 +318,7 @@ export const HUBS = [
   ),
 ];
 
-/** The second table of fronts in `docs/fleets/sizing.md`. `without` is the line of the same work without fronts. */
+/** The table of 1,000 devices and fronts in `results/README.md`. `without` is the line of the same work without fronts. */
 export const WITH_AND_WITHOUT_FRONTS = [
   ["Duration of the return", "return with fronts", "return without fronts"],
   ["The three members' CPU time", "members' CPU with fronts", "members' CPU without fronts"],
@@ -339,7 +339,7 @@ export const WITH_AND_WITHOUT_FRONTS = [
   return { ...figure(title, line), without };
 });
 
-/** The README's table and the chart. A title names each option that is not a default, and each line is also in a table above. */
+/** The chart, and the README's table. A title names each option that is not a default, and each line is also in a table above. */
 export const HEADLINES = [
   figure("Routing 120 B messages on 2,000 subjects", "1:1, 120 B"),
   figure("Sending 120 B messages over a TLS leaf link", "leaf to hub, s2_fast, 120 B"),
@@ -395,18 +395,15 @@ export const HEADLINES = [
   ),
 ];
 
-/** The headlines that the README repeats. They include each kind of work in which Frond is behind. */
+/** The headlines that the README repeats. They include the kinds of work in which Frond is furthest behind. */
 export const README_LINES = new Set([
   "1:1, 120 B",
-  ...SYNCED_PUBLISHES.map(({ line }) => line),
-  "spool or sourcing, 10 a second: bytes",
-  "spool or sourcing, 10 a second, linger 1s: bytes",
+  "JetStream publish, each server's default, one at a time",
+  "JetStream publish, each server's default, 500 in flight",
   "spool or sourcing, backlog of 200,000: time to send",
   "spool or sourcing, 50,000 at 2 Mbit/s: time to send",
   "executable, idle leaf with TLS and a spool",
   "executable, start to INFO",
-  "1,000 real devices: hub's peak memory",
-  "running hub, 200 devices: written for a reading",
 ]);
 
 export const FIGURES = [

@@ -43,13 +43,13 @@ const hasAllRounds = ({ label, frond, other }) =>
 const markOf = ({ frond }) => `(${frond.split(" ")[0]})`;
 
 /** A line of another run names its release. @param {string} title @param {string} label */
-function titled(title, label) {
+export function titled(title, label) {
   const setUp = setUpOf(label);
   return isSame(setUp, run) ? title : `${title} ${markOf(setUp)}`;
 }
 
 /** @param {string} label */
-function lineOf(label) {
+export function lineOf(label) {
   const line = lines.find((one) => one.label === label);
   if (line === undefined) throw new Error(`the recorded run has no line "${label}"`);
   if (line.frond === null || !hasAllRounds(line))
@@ -140,11 +140,9 @@ export const runText = (shown) =>
   `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.${shown.join().includes("†") ? ` ${overlapText}` : ""}${otherRunsText(shown)}`;
 /** @param {string[][]} shown */
 export const releasesText = (shown) =>
-  `The run measured Frond ${run.frond} and nats-server ${run.other}.${otherRunsText(shown)}`;
+  `The run measured Frond ${run.frond} and nats-server ${run.other} on ${run.machine}.${otherRunsText(shown)}`;
 export const conditionsText = [
-  setUps.every((setUp) => isSame(setUp, run))
-    ? `The run is from ${run.date}.`
-    : `The rows without a release are from ${run.date}.`,
+  `The run is from ${run.date}.`,
   run === record && record.steal
     ? `The machine is virtual, and its host withheld ${(100 * record.steal).toFixed(1)} % of the CPU time.`
     : "",
@@ -152,19 +150,17 @@ export const conditionsText = [
 export const failures = record.rows.flatMap(({ row, errors }) =>
   errors.map((error) => `- A measurement of "${row}" failed: \`${error.split("\n")[0]}\``),
 );
-const headlines = recorded(HEADLINES);
+/** @param {string} label */
+export const isCurrent = (label) => isRecorded(label) && isSame(setUpOf(label), run);
+/** The README and the chart show one run. */
+const headlines = HEADLINES.filter(({ line }) => isCurrent(line));
 export const headlineCells = [
   ["Work", "Frond", "nats-server", "Ratio"],
   ...headlines
     .filter(({ line }) => README_LINES.has(line))
     .map(({ title, line: label }) => {
       const line = lineOf(label);
-      return [
-        titled(title, label),
-        median(line.frond, line.unit),
-        median(line.other, line.unit),
-        ratioOf(line),
-      ];
+      return [title, median(line.frond, line.unit), median(line.other, line.unit), ratioOf(line)];
     }),
 ];
 export const slowLinkCells = cells(SLOW_LINKS, median);
@@ -202,7 +198,7 @@ export const allCells = [
 export function chart() {
   const [middle, reach, top, step] = [530, 170, 40, 28];
   const shown = headlines.map(({ title, line }) => ({
-    title: titled(title, line).replaceAll("`", ""),
+    title: title.replaceAll("`", ""),
     line,
   }));
   const logs = shown.map(({ line }) => Math.log(Number(lineOf(line).ratio)));

@@ -35,8 +35,10 @@ function description(member) {
 export function memberCells(name) {
   const type = declaration(name);
   if (ts.isTypeAliasDeclaration(type)) throw new Error(`${name} has no members`);
-  const rows = [...type.members].flatMap((member) => {
+  const rows = [...type.members].flatMap((member, i, members) => {
     if (member.name === undefined || !ts.isIdentifier(member.name)) return [];
+    // The first overload describes a method.
+    if (members[i - 1]?.name?.getText() === member.name.text) return [];
     const isMethod = ts.isMethodDeclaration(member) || ts.isMethodSignature(member);
     const parameters = isMethod
       ? `(${member.parameters.map((p) => `${p.name.getText()}${p.questionToken ? "?" : ""}`).join(", ")})`

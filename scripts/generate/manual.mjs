@@ -8,6 +8,12 @@ import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { format } from "oxfmt";
 import {
+  capacityCells,
+  monthCells,
+  monthText,
+  yearlyWritesText,
+} from "../../bench/lib/derived.mjs";
+import {
   allCells,
   chart,
   conditionsText,
@@ -162,7 +168,7 @@ const LIBRARY_TYPES = [
   "FleetManager",
 ];
 
-const SIZING_TOPICS = new Set(["full-hub", "running", "fronts"]);
+const SIZING_TOPICS = new Set(["full-hub", "running", "large-fleet", "fronts"]);
 const NICHE_TOPICS = new Set(["streams", "fleet"]);
 /** @param {(name: string) => boolean} isWanted */
 const topics = (isWanted) =>
@@ -172,18 +178,26 @@ const topics = (isWanted) =>
       .map(({ name, cells }) => [name, recordedTable(cells)]),
   );
 
+/** @param {(name: string) => boolean} isWanted */
+const cellsOfTopics = (isWanted) =>
+  topicCells.filter(({ name }) => isWanted(name)).flatMap(({ cells }) => cells);
+const isSizing = (/** @type {string} */ name) => SIZING_TOPICS.has(name);
+const isPerformance = (/** @type {string} */ name) => !isSizing(name) && !NICHE_TOPICS.has(name);
+
 const program = createProgram(VERBS);
 const PAGES = {
   "README.md": { speed: `${runText(headlineCells)}\n\n${tableOf(headlineCells)}` },
   "docs/reference/performance.md": {
     results: tableOf(slowLinkCells),
-    run: `${runText(allCells)} ${conditionsText}`,
-    ...topics((name) => !SIZING_TOPICS.has(name) && !NICHE_TOPICS.has(name)),
+    run: `${runText([...slowLinkCells, ...cellsOfTopics(isPerformance)])} ${conditionsText}`,
+    ...topics(isPerformance),
   },
   "bench/results/README.md": {
     results: [releasesText(allCells), "", tableOf(allCells), "", overlapText, "", ...failures].join(
       "\n",
     ),
+    hubs: recordedTable(hubCells),
+    "without-fronts": recordedTable(withAndWithoutCells),
     ...topics((name) => NICHE_TOPICS.has(name)),
   },
   "docs/library/api-reference.md": {
@@ -195,10 +209,12 @@ const PAGES = {
     ]),
   },
   "docs/fleets/sizing.md": {
-    hubs: `${releasesText(hubCells)}\n\n${recordedTable(hubCells)}`,
-    "without-fronts": recordedTable(withAndWithoutCells),
-    ...topics((name) => SIZING_TOPICS.has(name)),
+    capacity: tableOf(capacityCells()),
+    releases: releasesText(cellsOfTopics(isSizing)),
+    yearly: yearlyWritesText(),
+    ...topics(isSizing),
   },
+  "docs/links/slow-links.md": { month: `${tableOf(monthCells())}\n\n${monthText()}` },
   "docs/operating/troubleshooting.md": {
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
   },
