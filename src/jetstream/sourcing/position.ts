@@ -23,7 +23,7 @@ import type { StreamSource } from "../stream/config.ts";
 import { CopyTimes } from "./copy-times.ts";
 import { History, type Stamp, type Verdict } from "./history.ts";
 import { Origin } from "./origin.ts";
-import { consumerName } from "./request.ts";
+import { consumerName } from "./consumer-name.ts";
 import type { NamedTarget, SourcingTarget } from "./target.ts";
 
 const { int, readStruct, string, struct, uint64 } = json;

@@ -12,7 +12,7 @@ import {
   newPosition,
   type Position,
 } from "./position.ts";
-import { consumerName } from "./request.ts";
+import { consumerName } from "./consumer-name.ts";
 import type { SourcingTarget } from "./target.ts";
 
 export class Sourcing {
