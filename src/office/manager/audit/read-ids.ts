@@ -138,7 +138,7 @@ function pull(reading: Reading, path: string, maxBatch: number): Promise<void> {
   const end = (isDone: boolean): void => {
     reading.isDone = isDone;
     clearInterval(silence);
-    endTap();
+    endTap?.();
     subscription.unsubscribe();
     resolve();
   };
@@ -165,7 +165,7 @@ function pull(reading: Reading, path: string, maxBatch: number): Promise<void> {
       take(utf8Bytes(msg.subject), utf8Bytes(msg.reply), utf8Bytes(headerBlockOf(msg).text));
     },
   });
-  const endTap = tap(api.nc, subscription.getID(), take);
+  const endTap = api.ownsConnection ? tap(api.nc, subscription.getID(), take) : null;
   const silence = setInterval(
     () => {
       if (count === checked) end(false);

@@ -2,6 +2,7 @@
  * HOT PATH. Takes one subscription's deliveries out of a connection's input before the client parses them,
  * because its parser costs twice as much as all the rest of an audit. Anything else, and a frame that spans
  * two reads, still goes through the client. So does everything after a reconnect, which replaces the parser.
+ * It uses private members of the client, so it is never applied to a program's connection.
  */
 import type { NatsConnection } from "@nats-io/transport-node";
 

@@ -176,6 +176,17 @@ test("a status costs a second sync only after a power cut, which then causes no 
   equal(await a.summary(), "complete");
 });
 
+test("an audit leaves the parser of a program's connection alone", async (t) => {
+  const a = await Audited.start(t);
+  await a.deliver(300);
+  const { api } = a.site.manager;
+  const { parser } = (api.nc as unknown as { protocol: { parser: object } }).protocol;
+  for (const isOwned of [false, true]) {
+    api.ownsConnection = isOwned;
+    deepEqual([await a.summary(), Object.hasOwn(parser, "parse")], ["complete", isOwned]);
+  }
+});
+
 test("a card that has sent only a status leaves its time unknown too", async (t) => {
   const a = await Audited.start(t);
   await a.cut();

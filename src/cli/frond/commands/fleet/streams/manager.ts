@@ -23,6 +23,7 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
     const { creds } = link.target.settings;
     if (creds && existsSync(join(dirname(creds), "fleet.json")))
       fleet.api.setupAdvice = `run "frond fleet issue ${shellWord(dirname(creds))} NAME..." with the names of all devices. If you have a backup of the hub, restore that instead`;
+    fleet.api.ownsConnection = true;
     watchCertificates(to, fleet.api);
     return work(fleet);
   });
