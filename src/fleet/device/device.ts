@@ -160,6 +160,10 @@ export class Device implements HubLinkOwner {
     if (this.queue.isStandIn) return;
     this.host.readings()?.doubt(since);
     this.#reporter.historyChanged();
+    // Until the hub has this doubt, an audit trusts the last status, and a contact may be short.
+    this.host.defer(() => {
+      if (this.hub !== null && !this.isClosing) this.#reporter.check(this.host.now());
+    });
   }
 
   connect(link: Link): void {

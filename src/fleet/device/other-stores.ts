@@ -42,7 +42,7 @@ export function noteReceipt(state: State, header: string, time: number, later = 
     (name) => Number(getHeader(header, name)) || 0,
   );
   if (seq === 0) return null;
-  const isOther = state.unconfirmed_statuses <= 1 && previous > state.status_seq;
+  const isOther = state.unconfirmed_statuses - later <= 1 && previous > state.status_seq;
   const before = state.receipt_at;
   if (isOther && state.status_seq > 0) state.other_store_at = time;
   [state.status_seq, state.unconfirmed_statuses, state.receipt_at] = [seq, later, time];

@@ -109,7 +109,8 @@ export class Reporter {
     const status = this.#owner.status();
     const isAlarm = this.#isAlarm(status);
     if (!mayRepeat && !this.#isLinkNew && !needsTime && !isAlarm) return;
-    const hasChanged = this.#sent === null ? hasNews(status) : differs(this.#sent, status);
+    const hasChanged =
+      this.#hasNewHistory || (this.#sent === null ? hasNews(status) : differs(this.#sent, status));
     const isLost = this.#awaitsReceipt && mayRepeat && silence >= RECEIPT_TIMEOUT;
     const isImportant =
       isAlarm || (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;

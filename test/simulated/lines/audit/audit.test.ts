@@ -198,6 +198,47 @@ test("a card that has sent only a status leaves its time unknown too", async (t)
   equal(await a.summary(), "unknown, other_disk");
 });
 
+test("a restored card says so within its first short contact", async (t) => {
+  const a = await Audited.start(t);
+  await a.deliver(3);
+  await a.site.stopDevice();
+  const image = filesOf(a.site.disk);
+  await a.site.wake();
+  await run(5 * SECOND);
+  await a.cut();
+  await a.publish(5);
+  await a.site.stopDevice();
+  const until = new Date(Date.now());
+  await run(HOUR);
+  a.site.disk = await a.diskWith(image);
+  a.site.line.isHubDown = false;
+  await a.site.wake();
+  await run(SECOND);
+  await a.site.stopDevice();
+  equal(await a.summary({ until }), "unknown, other_disk");
+});
+
+test("readings that a start hides because of their age are discarded, and no repair asks for them", async (t) => {
+  const a = await Audited.start(t, "max_age: 1h");
+  await a.deliver(3);
+  await a.cut();
+  await a.publish(10);
+  await a.site.stopDevice();
+  await run(3 * HOUR);
+  await a.site.startDevice();
+  await a.publish(2);
+  await a.mend();
+  for (const hidden of [10, undefined]) {
+    if (hidden === undefined) await run(20 * MINUTE);
+    const { gaps, repair } = await a.audit({ repair: true });
+    equal(a.spool.spool.queue.hidden?.count, hidden);
+    deepEqual(
+      [gaps.map(({ count, cause }) => [count, cause]), repair],
+      [[[10, "discarded"]], undefined],
+    );
+  }
+});
+
 test("what the stream has evicted is expired, and only a purged stream is filled again", async (t) => {
   const a = await Audited.start(t, "", {}, { max_age: HOUR * 1e6 });
   await a.deliver(20);
