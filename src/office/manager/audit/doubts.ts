@@ -29,13 +29,8 @@ export async function doubtsOf(seen: Seen, bounds: Bounds, isFresh: boolean): Pr
     doubts.push({ cause: "other_disk", from, to: nextRun(group) });
   }
   // Two runs have used the same sequences, and the status no longer says which one was continued.
-  const older = [...seen.older.values()].sort((a, b) => a.lowest - b.lowest);
-  for (const [at, group] of older.entries()) {
-    const rival = older[at + 1];
-    if (rival === undefined || rival.lowest > group.highest) continue;
-    const to = Math.max(group.lastTime, rival.lastTime);
-    doubts.push({ cause: "other_disk", from: await bounds.earliest(group.lowest), to });
-  }
+  for (const { seq, lastTime } of seen.older.conflicts)
+    doubts.push({ cause: "other_disk", from: await bounds.earliest(seq), to: lastTime });
   // The messages that pass through the device have such IDs too, and so have those from a time without a history.
   const isExplained = entries.some(
     ({ kind, first, last }) =>

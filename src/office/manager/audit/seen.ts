@@ -7,6 +7,7 @@ import {
   SPOOL_TOKEN_LENGTH,
   type SpoolHistory,
 } from "../../../core/index.ts";
+import { OlderRuns } from "./older-runs.ts";
 
 export type Range = readonly [first: number, last: number];
 
@@ -68,6 +69,11 @@ function sequenceAt(header: Uint8Array, start: number): number {
   return byte === CR || byte === HYPHEN ? seq : 0;
 }
 
+function isInAny(ranges: readonly Range[], seq: number): boolean {
+  for (const range of ranges) if (seq >= range[0] && seq <= range[1]) return true;
+  return false;
+}
+
 export class Seen {
   readonly history: SpoolHistory;
   /** When the hub stored the status with that history. */
@@ -80,8 +86,8 @@ export class Seen {
   readonly places = new Map<number, Place>();
   /** By run, the readings of this spool that it does not remember. */
   readonly forgotten = new Map<string, Group>();
-  /** By run, the readings of runs that are too old for the status. */
-  readonly older = new Map<string, Group>();
+  /** The runs that are too old for the status. */
+  readonly older = new OlderRuns();
   /** The readings with the generated IDs of other spools, from the time that the history covers. */
   readonly foreign = newGroup();
   /** The stream has a reading from before the history's start. */
@@ -90,8 +96,8 @@ export class Seen {
   readonly #pages = new Map<number, Uint8Array>();
   #page: Uint8Array = new Uint8Array();
   #pageNumber = -1;
-  /** The names in the last ID, as a number and as text, and the sequences of that run. */
-  readonly #run = { code: -1, name: "", isOwn: false, first: 0, last: 0 };
+  /** The names in the last ID, as a number and as text, and the sequences of the listed runs with that name. */
+  readonly #run = { code: -1, name: "", isOwn: false, ranges: [] as Range[] };
   #previousRun = -1;
   readonly #previous = { id: 0, stream: "", seq: 0, time: 0 };
 
@@ -107,7 +113,7 @@ export class Seen {
     const run = this.#run;
     if (seq > 0) this.#findRun(header, at);
     if (seq === 0 || !run.isOwn) return this.#addOther(seq, time);
-    if ((seq < run.first || seq > run.last) && !this.#admitsUnlisted(seq, time)) return;
+    if (!isInAny(run.ranges, seq) && !this.#admitsUnlisted(seq, time)) return;
     const [pageNumber, previous] = [Math.floor(seq / PAGE_BITS), this.#previous];
     if (pageNumber !== this.#pageNumber) {
       this.#pageNumber = pageNumber;
@@ -168,20 +174,26 @@ export class Seen {
     run.code = code;
     run.name = latin1(header, at, at + NAMES);
     run.isOwn = run.name.startsWith(origin.name);
-    const index = runs.findLastIndex(({ name }) => origin.name + name === run.name);
-    run.first = runs[index]?.first ?? Infinity;
-    run.last = (runs[index + 1]?.first ?? last + MAX_LEAD) - 1;
+    // A run's name is short and random, so several runs may have it.
+    run.ranges = runs.flatMap(({ name, first }, index): Range[] =>
+      origin.name + name === run.name
+        ? [[first, (runs[index + 1]?.first ?? last + MAX_LEAD) - 1]]
+        : [],
+    );
   }
 
   /** Whether a reading that no listed run has belongs to an older or a later one. */
   #admitsUnlisted(seq: number, time: number): boolean {
-    const [{ origin, runs, last }, { name, first }] = [this.history, this.#run];
-    const isListed = first < Infinity;
-    if (!isListed && seq > last && seq < last + MAX_LEAD && time >= this.reportedAt) return true;
-    const isOlder = !isListed && seq >= origin.first && seq < (runs[0]?.first ?? 0);
-    const groups = isOlder ? this.older : this.forgotten;
-    addTo(groups.getOrInsertComputed(groups.size < MAX_GROUPS ? name : "", newGroup), seq, time);
-    return isOlder;
+    const { origin, runs, last } = this.history;
+    if (seq > last && seq < last + MAX_LEAD && time >= this.reportedAt) return true;
+    if (seq >= origin.first && seq < (runs[0]?.first ?? 0)) {
+      this.older.add(this.#run.code, seq, time);
+      return true;
+    }
+    const groups = this.forgotten;
+    const name = groups.size < MAX_GROUPS ? this.#run.name : "";
+    addTo(groups.getOrInsertComputed(name, newGroup), seq, time);
+    return false;
   }
 
   #addOther(seq: number, time: number): void {
