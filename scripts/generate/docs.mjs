@@ -8,6 +8,7 @@ import { describeOptions, FROND_SETTING_DOCS } from "../../src/config/index.ts";
 import {
   LINK_STATES,
   LINK_PHASES,
+  STATE_OF_PHASE,
   TRANSPORT_STATES,
   TRANSPORT_PHASES,
 } from "../../src/core/contract/link-state.ts";
@@ -301,9 +302,9 @@ function drawing(life) {
   return ["```mermaid", "stateDiagram-v2", `    [*] --> ${start}`, ...arrows, "```"].join("\n");
 }
 
-const phases = Object.entries(LINK_PHASES).map(([phase, { state, meaning }]) => [
+const phases = Object.entries(LINK_PHASES).map(([phase, meaning]) => [
   code(phase),
-  code(state),
+  code(Reflect.get(STATE_OF_PHASE, phase)),
   meaning,
 ]);
 const usualPhases = [

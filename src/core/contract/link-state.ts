@@ -66,41 +66,33 @@ export type LinkState =
   | "closing"
   | "closed";
 
-/** The state that each phase belongs to, and its description in `docs/internals/lifecycle.md`. */
-export const LINK_PHASES: Readonly<
-  Record<LinkPhase, { readonly state: LinkState; readonly meaning: string }>
-> = {
-  awaitingConnect: {
-    state: "awaitingConnect",
-    meaning: "The peer opened the connection and has not sent CONNECT.",
-  },
-  anonymous: {
-    state: "active",
-    meaning: "A client of a server without authentication has not sent CONNECT, and need not.",
-  },
-  checkingConnect: { state: "awaitingConnect", meaning: "The peer's CONNECT is being checked." },
-  authenticating: {
-    state: "authenticating",
-    meaning: "The authenticator answers later. Further input is buffered.",
-  },
-  awaitingInfo: {
-    state: "awaitingInfo",
-    meaning: "A hub or cluster member must send INFO, and again after compression starts.",
-  },
-  sendingConnect: {
-    state: "awaitingInfo",
-    meaning: "The hub's INFO was accepted. Without usable credentials the link is closed here.",
-  },
-  accepted: {
-    state: "active",
-    meaning: "A client is logged in. A dialled leaf link waits here for the hub's second INFO.",
-  },
-  registered: {
-    state: "active",
-    meaning: "The handshake with another server is complete, and interest is exchanged.",
-  },
-  closing: { state: "closing", meaning: "The link releases what it holds and takes no input." },
-  closed: { state: "closed", meaning: "The engine has forgotten the link." },
+/** The state that each phase belongs to. */
+export const STATE_OF_PHASE: Readonly<Record<LinkPhase, LinkState>> = {
+  awaitingConnect: "awaitingConnect",
+  anonymous: "active",
+  checkingConnect: "awaitingConnect",
+  authenticating: "authenticating",
+  awaitingInfo: "awaitingInfo",
+  sendingConnect: "awaitingInfo",
+  accepted: "active",
+  registered: "active",
+  closing: "closing",
+  closed: "closed",
+};
+
+/** Only `docs/internals/lifecycle.md` has these texts, so bundles leave them out. */
+export const LINK_PHASES: Readonly<Record<LinkPhase, string>> = {
+  awaitingConnect: "The peer opened the connection and has not sent CONNECT.",
+  anonymous: "A client of a server without authentication has not sent CONNECT, and need not.",
+  checkingConnect: "The peer's CONNECT is being checked.",
+  authenticating: "The authenticator answers later. Further input is buffered.",
+  awaitingInfo: "A hub or cluster member must send INFO, and again after compression starts.",
+  sendingConnect:
+    "The hub's INFO was accepted. Without usable credentials the link is closed here.",
+  accepted: "A client is logged in. A dialled leaf link waits here for the hub's second INFO.",
+  registered: "The handshake with another server is complete, and interest is exchanged.",
+  closing: "The link releases what it holds and takes no input.",
+  closed: "The engine has forgotten the link.",
 };
 
 export type TransportPhase = "open" | "halfClosed" | "flushing" | "unpacking" | "disconnected";
