@@ -35,9 +35,10 @@ const MAX_ID_LENGTH = 32;
 /** More than a spool can have in flight. */
 const MAX_UNSAFE = 2 ** 19;
 const PRUNE_INTERVAL = 1024;
-/** JetStream's error for a full queue, whose retries do not wait for the byte budget. */
-const refusal = (description: string): string =>
-  JSON.stringify({ error: { code: 429, err_code: 10_167, description }, stream: "spool", seq: 0 });
+const TOO_LARGE = 10_054;
+/** By default, JetStream's error for a full queue, whose retries do not wait for the byte budget. */
+const refusal = (description: string, code = 429, err_code = 10_167): string =>
+  JSON.stringify({ error: { code, err_code, description }, stream: "spool", seq: 0 });
 const FULL = refusal("the site's spool is full");
 const FULL_MEMORY = refusal("the site's spool in memory is full; give the site a store_dir");
 const UNWANTED = refusal("the site's hub does not take it");
@@ -65,7 +66,8 @@ export class Transit {
   #olderIds = new Map<string, number>();
   /**
    * The sequences that each link's `safe` waits for, in the order of their arrival. A message that
-   * may be returned to its sender has its reply subject there, and any other has "".
+   * may be returned to its sender has its reply subject there, and any other has "". The sequence
+   * is negative if a receiver at the site has got the message.
    */
   readonly #unsafe = new WeakMap<Link, Map<number, string>>();
 
@@ -100,17 +102,18 @@ export class Transit {
     const isAtSite = (isOutside || !this.#owner.isDurable) && this.#isAtSite(source, m);
     const seq = this.#heldCopyOf(m) || this.#store(source, m, groups, isOutside, isAtSite);
     if (seq === 0) this.#refuse(source, m);
-    else this.stored(source, seq, isAtSite ? null : m);
+    else this.stored(source, seq, m, isAtSite);
     return seq > 0;
   }
 
-  /** Makes the link's next `safe` wait for a message. Only the hub gets `returnable`. */
-  stored(source: Link, seq: number, returnable: Message | null): void {
+  /** Makes the link's next `safe` wait for a message. `m` is null if it cannot be returned. */
+  stored(source: Link, seq: number, m: Message | null, isAtSite = false): void {
     if (source.leaf?.custody.isWanted !== true) return;
     let unsafe = this.#unsafe.get(source);
     if (unsafe === undefined) this.#unsafe.set(source, (unsafe = new Map<number, string>()));
-    const reply = returnable === null || this.#owner.isDurable ? null : spoolReplyOf(returnable);
-    unsafe.set(seq, reply ?? "");
+    const reply = m === null || this.#owner.isDurable ? null : spoolReplyOf(m);
+    unsafe.delete(isAtSite ? seq : -seq);
+    unsafe.set(isAtSite ? -seq : seq, reply ?? "");
     if (unsafe.size % PRUNE_INTERVAL === 0) this.isSafe(source, seq - 1);
   }
 
@@ -118,25 +121,32 @@ export class Transit {
   isSafe(link: Link, seq: number): boolean {
     const spool = this.#spool;
     const unsafe = this.#unsafe.get(link);
-    for (const [own, reply] of unsafe ?? []) {
+    for (const [key, reply] of unsafe ?? []) {
+      const own = Math.abs(key);
       if (own > seq) break;
       const isKept = !spool.queue.has(own) || (this.#owner.isDurable && spool.isCommitted(own));
-      if (!isKept && !this.#isUnwanted(link, own, reply)) return false;
-      unsafe?.delete(own);
+      if (!isKept && !this.#givesUp(link, own, reply, key < 0)) return false;
+      unsafe?.delete(key);
     }
     return true;
   }
 
   /**
-   * A message that the hub does not take would delay its sender's `safe` without end. It is returned
-   * to the sender if that is possible. Otherwise it stays here, and delays `safe` only while the hub may want it.
+   * A message that the hub does not take would delay its sender's `safe` without end, so it is returned.
+   * If that is impossible, or would hold up a subject of the site's receivers, the message stays here,
+   * and delays `safe` only while the hub may want it.
    */
-  #isUnwanted(link: Link, seq: number, reply: string): boolean {
+  #givesUp(link: Link, seq: number, reply: string, isAtSite: boolean): boolean {
     const [spool, record] = [this.#spool, this.#record];
     if (!this.#owner.isReady || !spool.queue.read(seq, record)) return false;
-    if (spool.stateOf(record) !== "skipped") return false;
-    if (reply === "") return !this.mayBeWanted(spool.prefix.apply(record) ?? record);
-    this.#owner.host.port.askPeer(link, reply, "", UNWANTED);
+    const state = spool.stateOf(record);
+    if (state !== "skipped" && state !== "held") return false;
+    const rejection = reply === "" ? null : spool.rejectionOf(record);
+    if (rejection === null && state === "held") return false;
+    if (rejection === null && (reply === "" || isAtSite))
+      return !this.mayBeWanted(spool.prefix.apply(record) ?? record);
+    const answer = rejection && refusal(rejection.text, 400, rejection.code ?? TOO_LARGE);
+    this.#owner.host.port.askPeer(link, reply, "", answer ?? UNWANTED);
     spool.drop(seq, "unneeded");
     this.#owner.wake();
     return true;

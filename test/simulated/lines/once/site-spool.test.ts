@@ -180,6 +180,28 @@ for (const [spool, isLocal] of [
     equal((await chain.stored()).count, 100);
   });
 
+for (const limit of ["max_msg_size", "max_payload"])
+  for (const isLocal of [false, true])
+    test(`a spool in memory returns a message above the hub's ${limit} (local subscriber: ${isLocal})`, async (t) => {
+      const hub = limit === "max_payload" ? "max_payload: 20000" : "";
+      const stream = limit === "max_msg_size" ? { max_msg_size: 20_000 } : {};
+      const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true, hub, stream });
+      const local = chain.at("site").subscribe(isLocal ? "t.>" : "other");
+      chain.publish(10);
+      chain.at("device").publish("t.a", `{"n":${++chain.published},"v":"${"v".repeat(30_000)}"}`);
+      for (let round = 0; round < 2; round++) {
+        chain.publish(50);
+        await run(MINUTE);
+      }
+      // The machine tries the message once without its ID, by which the site knows a repeat.
+      deepEqual([counts(chain)[0], local.count, local.repeats], isLocal ? [1, 111, 1] : [1, 0, 0]);
+      await chain.crash("site", SECOND);
+      await chain.reload("hub", (text) => text.replace(hub, ""));
+      await chain.configure("UPDATE");
+      chain.wan.reset();
+      await chain.expectAllOnce();
+    });
+
 test("a site that loses its uplink in a reload leaves the unconfirmed messages to the machine", async (t) => {
   const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true });
   chain.at("site").subscribe("t.>");
