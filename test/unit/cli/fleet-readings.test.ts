@@ -1,9 +1,13 @@
 /** The rules for a fleet's readings: which subject is a silent sensor, what a number is, and how CSV escapes text. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { ignoring } from "../../../src/cli/frond/commands/fleet/readings/ignore.ts";
 import { silentFirst } from "../../../src/cli/frond/commands/fleet/readings/notes.ts";
 import { JetStreamApi } from "../../../src/office/manager/api.ts";
+import { Downloads } from "../../../src/cli/frond/commands/fleet/readings/export.ts";
 import { writeCsv } from "../../../src/office/manager/readings/csv.ts";
 import { readingRow, readLatest } from "../../../src/office/manager/readings/latest.ts";
 import { judgeSilence } from "../../../src/office/manager/readings/rhythm.ts";
@@ -285,4 +289,21 @@ test("an export warns only if the stream has removed the beginning of its period
     new RegExp(`The record begins at ${first.toISOString()}`),
   );
   deepEqual([await warnings(first), await warnings()], [[], []]);
+});
+
+test("the name of a page's download says if its beginning is missing", async (t) => {
+  const { api, publish } = await hub(t);
+  const query = new URLSearchParams({ name: "a", range: "day" });
+  const server = createServer((_, response) => void new Downloads(api).send(query, response));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const fileName = async (): Promise<string | undefined> => {
+    const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    await response.text();
+    return response.headers.get("Content-Disposition")?.split('"')[1];
+  };
+  for (const value of ["1", "2"]) await publish("a.tank", value);
+  equal(await fileName(), "a-day.csv");
+  await api.call("STREAM.PURGE.READINGS", { keep: 1 });
+  equal(await fileName(), "a-day-beginning-missing.csv");
 });

@@ -54,10 +54,15 @@ export class Downloads {
     const words = `${name} ${filter.slice(prefix.length)} ${query.get("range") ?? ""}`.match(
       /\w+/g,
     );
+    const stem = words?.join("-").slice(0, 100) ?? "readings";
+    const attachment = (mark: string): string => `attachment; filename="${stem}${mark}.csv"`;
     const headers = {
       "Content-Type": "text/csv; charset=utf-8",
-      "Content-Disposition": `attachment; filename="${words?.join("-").slice(0, 100) ?? "readings"}.csv"`,
+      "Content-Disposition": attachment(""),
     };
+    // A download has no other place for a warning, and the name stays with the file.
+    const warn = (): void =>
+      void (headers["Content-Disposition"] = attachment("-beginning-missing"));
     if (response.req.method === "HEAD") return void response.writeHead(200, headers).end();
     this.#running++;
     response.setTimeout(STALL_TIME);
@@ -65,7 +70,7 @@ export class Downloads {
       response.headersSent
         ? writeTo(response, text)
         : writeTo(response.writeHead(200, headers), BYTE_ORDER_MARK + text);
-    await writeCsv(this.#api, { filter, since }, write)
+    await writeCsv(this.#api, { filter, since, warn }, write)
       .catch(unavailable)
       .finally(() => this.#running--);
     response.end();
