@@ -1,6 +1,7 @@
 /** What the manager concludes from a consumer and a status: the states of a request, and a device's problems. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { writeHistory } from "../../../../src/core/index.ts";
 import type { Status } from "../../../../src/fleet/contract/status.ts";
 import { consumerSettings } from "../../../../src/fleet/contract/settings.ts";
 import type { ConsumerInfo } from "../../../../src/office/manager/consumers.ts";
@@ -226,6 +227,20 @@ const online = { ...after(1, 5), push_bound: true };
 const says = (status: Status) => ({ report: report(0, { store, ...status }) });
 const NOT_ADDED = { problems: [{ code: "not_added", text: "has no consumer" }] };
 
+/** The spool has discarded 70 readings, of which the last was published at `at(-days * DAY)`. */
+const lostBefore = (days: number, discards: Record<string, number> = {}) => {
+  const [from, to] = [at(-40 * DAY), at(-days * DAY)];
+  const history = writeHistory({
+    origin: { name: "aa", first: 1, date: from },
+    runs: [],
+    entries: [{ kind: "maxMsgs", count: 70, first: 1, last: 70, from, to }],
+    last: 70,
+    lastDate: to,
+    asked: -1,
+  });
+  return says({ history, discards: { max_msgs: 70, ...discards } });
+};
+
 const PROBLEMS: [string, string[], Partial<Parameters<typeof deviceRow>[1]>][] = [
   ["is healthy", [], {}],
   ["has taken commands since its status", [], { consumer: after(9, 20, 5) }],
@@ -250,6 +265,9 @@ const PROBLEMS: [string, string[], Partial<Parameters<typeof deviceRow>[1]>][] =
     ["discards", "spool_near_limit"],
     says({ discards: { max_age: 1 }, backlog: { discards_in: 60 } }),
   ],
+  ["lost readings 29 days ago", ["discards"], lostBefore(29)],
+  ["lost readings 31 days ago", [], lostBefore(31)],
+  ["has such old losses, and an undated one", ["discards"], lostBefore(31, { dropped: 1 })],
   ["has a JWT for one more day", ["credentials_expiring"], says({ jwt_expires: at(DAY) / 1000 })],
   [
     "is refused with an expired JWT",
