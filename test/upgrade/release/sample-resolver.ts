@@ -5,10 +5,11 @@ import { credsAuthenticator, type NatsConnection } from "@nats-io/nats-core";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
 import { unverifiedClaims } from "../../../src/auth/index.ts";
 import { type Server, startServer } from "../../../src/server/index.ts";
-import { PATIENT } from "../../support/until.ts";
+import { PATIENT, until } from "../../support/until.ts";
 import { pack } from "./releases.ts";
 
 const UNLIMITED = { subs: -1, data: -1, payload: -1 };
+const LIMITS = { ...UNLIMITED, conn: -1, leaf: -1 };
 
 export function resolverIn(dir: string, hardDelete = false, more = ""): Promise<Server> {
   const at = (name: string) => JSON.stringify(join(dir, name));
@@ -23,7 +24,7 @@ export function resolverIn(dir: string, hardDelete = false, more = ""): Promise<
 }
 
 /** The account's preloaded JWT revokes nobody. */
-export function savingHubIn(dir: string): Promise<Server> {
+export function savingHubIn(dir: string, takesLeaves = false): Promise<Server> {
   const text = (name: string): string => readFileSync(join(dir, `${name}.jwt`), "utf8");
   const preload = ["system", "gone"].map((name) => [
     unverifiedClaims(text(name))?.["sub"],
@@ -34,6 +35,7 @@ export function savingHubIn(dir: string): Promise<Server> {
     resolver: { type: "memory" },
     resolverPreload: Object.fromEntries(preload) as Record<string, string>,
     storeDir: dir,
+    ...(takesLeaves && { leafnodes: { port: -1 } }),
     serverMetadata: { "frond.save_revocations": "true" },
   });
 }
@@ -53,6 +55,7 @@ export async function writeSampleResolvers(folder: string): Promise<void> {
   await writeDeletion(join(folder, "deleted-account"), false);
   await writeDeletion(join(folder, "deletions"), true);
   await writeSavedRevocation(join(folder, "saved-revocations"));
+  await writeRefusal(join(folder, "refusal"));
 }
 
 /** Writes an operator, and the accounts `system` and `gone` with a user each. */
@@ -65,7 +68,7 @@ function writeAccounts(dir: string): { operator: KeyPair; gone: KeyPair } {
   const claims = { type: "operator", system_account: system.getPublicKey() };
   write("operator.jwt", sign(operator, operator, claims));
   for (const [name, account] of Object.entries({ system, gone })) {
-    const jwt = sign(operator, account, { type: "account", limits: { ...UNLIMITED, conn: -1 } });
+    const jwt = sign(operator, account, { type: "account", limits: LIMITS });
     for (const file of [name, `jwt/${account.getPublicKey()}`]) write(`${file}.jwt`, jwt);
     const user = createUser();
     write(
@@ -77,15 +80,41 @@ function writeAccounts(dir: string): { operator: KeyPair; gone: KeyPair } {
   return { operator, gone };
 }
 
-async function writeSavedRevocation(dir: string): Promise<void> {
-  const { operator, gone } = writeAccounts(dir);
-  rmSync(join(dir, "jwt"), { recursive: true });
-  const server = await savingHubIn(dir);
+async function revokeAll(
+  server: Server,
+  dir: string,
+  { operator, gone }: ReturnType<typeof writeAccounts>,
+): Promise<void> {
   const admin = await logIn(server, dir, "system");
-  const jwt = sign(operator, gone, { type: "account", revocations: { "*": 1_790_000_000 } });
+  const jwt = sign(operator, gone, {
+    type: "account",
+    limits: LIMITS,
+    revocations: { "*": 1_790_000_000 },
+  });
   await admin.request(`$SYS.REQ.ACCOUNT.${gone.getPublicKey()}.CLAIMS.UPDATE`, jwt, PATIENT);
   await admin.close();
+}
+
+async function writeSavedRevocation(dir: string): Promise<void> {
+  const keys = writeAccounts(dir);
+  rmSync(join(dir, "jwt"), { recursive: true });
+  const server = await savingHubIn(dir);
+  await revokeAll(server, dir, keys);
   await server.stop();
+  pack(dir);
+}
+
+/** A roster whose device `pump` has dialled with a revoked login. */
+export async function writeRefusal(dir: string): Promise<void> {
+  const keys = writeAccounts(dir);
+  rmSync(join(dir, "jwt"), { recursive: true });
+  const hub = await savingHubIn(dir, true);
+  const remotes = [{ url: hub.leafUrl, credentials: join(dir, "gone.creds") }];
+  const device = await startServer({ serverName: "pump", leafnodes: { remotes } });
+  await device.ready({ links: true, ...PATIENT });
+  await revokeAll(hub, dir, keys);
+  await until("the refusal", async () => (await hub.fleet.list())[0]?.refusal === "revoked");
+  await Promise.all([device.stop(), hub.stop()]);
   pack(dir);
 }
 

@@ -14,6 +14,7 @@ import { writeSampleFleet } from "./sample-fleet.ts";
 import { writeSampleFullQueue } from "./sample-full-queue.ts";
 import { writeSampleKept } from "./sample-kept.ts";
 import { writeSampleLateStart } from "./sample-late-start.ts";
+import { writeSampleMarks } from "./sample-marks.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
 import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
 import { writeSampleRequests } from "./sample-requests.ts";
@@ -69,6 +70,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleLateStart(folder);
   await writeSampleSite(folder);
   await writeSampleKept(folder);
+  await writeSampleMarks(folder);
   await writeSampleFullQueue(folder);
   await writeKilledStore(folder);
   writeSampleOffice(folder);
