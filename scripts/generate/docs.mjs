@@ -24,6 +24,10 @@ import { SOCKET_LIFE } from "../../src/transports/node/tcp/socket-wire.ts";
 import { optionsInput } from "./options-input.mjs";
 import { withSpareUpdater } from "../package/updater-files.mjs";
 
+/** The source names a page by its path in the repository. @param {string} page */
+const withRelativeLinks = (page) =>
+  page.replaceAll(/(?<=\]\()docs\/[\w/-]+\.md/g, (path) => posix.relative("docs/reference", path));
+
 /** @param {string} text */
 const cell = (text) => text.replaceAll("|", "\\|");
 /** @param {string} text */
@@ -159,9 +163,10 @@ function optionTable(options) {
 
 /**
  * @param {string[]} head
- * @param {string[][]} rows
+ * @param {string[][]} sourceRows
  */
-function table(head, rows) {
+function table(head, sourceRows) {
+  const rows = sourceRows.map((row) => row.map(withRelativeLinks));
   const widths = head.map((_, i) =>
     Math.max(3, ...[head, ...rows].map((row) => (row[i] ?? "").length)),
   );
@@ -451,12 +456,8 @@ const limits = readFileSync(
   (_, start, end) => `${start}\n\n${limitsTable}\n\n${end}`,
 );
 
-/** The source names a page by its path in the repository. @param {string} page */
-const withRelativeLinks = (page) =>
-  page.replaceAll(/(?<=\]\()docs\/[\w/-]+\.md/g, (path) => posix.relative("docs/reference", path));
-
 const files = {
-  "docs/reference/limits.md": withRelativeLinks(limits),
+  "docs/reference/limits.md": limits,
   "docs/reference/config.md": withRelativeLinks(text),
   "docs/internals/lifecycle.md": lifecycle,
   "src/config/options-input.ts": optionsInput(),
