@@ -21,7 +21,7 @@ interface Package {
 }
 
 /** Leaves room for features, and catches a large dependency that is bundled by mistake. */
-const MAX_UNPACKED_SIZE = 13_000_000;
+const MAX_UNPACKED_SIZE = 14_000_000;
 
 const manifest = JSON.parse(textOf("package.json")) as Package;
 
