@@ -33,7 +33,7 @@ export function exportExtras({ store, sourcing, writer, options }: Stream): stri
   const dates = store.getNote(DATES_NOTE) ?? "";
   const sources = sourcing?.exportPositions() ?? [];
   let room = options.bounds.backupEntry - STATE_BYTES - sizeOf(sources);
-  if (room < 0 && sizeOf(sources) > options.bounds.backupEntry)
+  if (sources.length > 0 && sizeOf(sources) > options.bounds.backupEntry)
     throw apiError("streamSnapshot", "the positions of its sources exceed bounds.backup_entry");
   // Without its oldest IDs, the stream can only store a repeat.
   const ids = writer.dedupe.exportSpoolIds().filter((run) => (room -= sizeOf(run)) >= 0);
