@@ -111,10 +111,10 @@ describe("in the image", { skip }, () => {
     equal(places(), "/data/s");
   });
 
-  test("the loader creates a resolver's folder only where it is used", () => {
+  test("the loader moves a resolver's folder, and creates it nowhere", () => {
     const { places, root } = image("/", RESOLVER);
     equal(places(), "/data/jwt");
-    deepEqual([existsSync(`${root}/data/jwt`), existsSync(`${root}/jwt`)], [true, false]);
+    deepEqual([existsSync(`${root}/data/jwt`), existsSync(`${root}/jwt`)], [false, false]);
   });
 
   test("options with paths in /data stay as they are", () => {

@@ -181,6 +181,7 @@ test("a backlog follows a corrected prefix in batches, and urgent, latest and pe
   const levels = Array.from({ length: 200 }, (_, n) => `level ${100 + n}`);
   for (const line of ["mode a", "mode b", ...levels, "alarm on"])
     device.publish(...(line.split(" ") as [string, string]));
+  await device.flush();
   await until("the denial", () => /permissions/.test(device.spools[0]?.refusal ?? ""));
   equal(device.spools[0]?.peek()[0]?.subject, "mode");
   await device.update(withPrefix(SPOOL.prefix));
