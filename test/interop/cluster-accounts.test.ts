@@ -19,7 +19,10 @@ const rest = `
 const FULL = /maximum account active connections exceeded/i;
 
 async function login(t: TestContext, { clientPort }: MemberProcess): Promise<NatsConnection> {
-  const client = await connect({ port: clientPort, user: "a", pass: "a", reconnect: false });
+  // The login must be decided by this member. The client would also try the other one, and if both
+  // refuse it, would alternate between them for ever.
+  const only = { reconnect: false, ignoreClusterUpdates: true };
+  const client = await connect({ port: clientPort, user: "a", pass: "a", ...only });
   t.after(() => client.close());
   return client;
 }

@@ -24,6 +24,7 @@ import { FROND_VERSION } from "../../runtime/version.ts";
 import { lookUp } from "../../transports/node/dns/lookup.ts";
 import { systemRoots } from "../../transports/node/tls/system-roots.ts";
 import { dialOptions, trustAnchors } from "../../transports/node/tls/tls-options.ts";
+import { reportRefusals } from "./connect-errors.ts";
 
 /** The size limit of the server's first line. */
 const MAX_INFO_BYTES = 1024 * 1024;
@@ -50,6 +51,7 @@ export function connectOverTcp(
   options: ConnectionOptions,
   verification: Verification,
 ): Promise<NatsConnection> {
+  reportRefusals();
   setTransportFactory({
     factory: () => new TcpTransport(verification),
     dnsResolveFn: async (host) => (await lookUp(host)).map(({ address }) => address),
@@ -83,6 +85,7 @@ class TcpTransport implements Transport {
   readonly #closed = Promise.withResolvers<void | Error>();
   #socket = new Socket();
   #isConnected = false;
+  #hasSent = false;
   #chunks: Buffer[] = [];
   #wake = (): void => {};
 
@@ -167,7 +170,16 @@ class TcpTransport implements Transport {
   }
 
   send(frame: Uint8Array): void {
-    if (this.#socket.writable) this.#socket.write(frame);
+    const socket = this.#socket;
+    if (!socket.writable) return;
+    // CONNECT and PING leave in one write. If the server has refused the connection already, a
+    // second write would fail, and would close the socket before the server's `-ERR` is read.
+    if (!this.#hasSent) {
+      this.#hasSent = true;
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    socket.write(frame);
   }
 
   /** Without an error, pending output is written first. */

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { asksForTls } from "../../config/tables/server-url.ts";
 import { connectOverTcp } from "../../platform/clients/client-transport.ts";
+import { failuresBefore } from "../../platform/clients/connect-errors.ts";
 import { connectInProcess } from "../../platform/clients/connect.ts";
 import type { InProcessConnector } from "../../runtime/program/in-process.ts";
 import { systemRoots, trustAnchors } from "../../transports/node/index.ts";
@@ -39,7 +40,18 @@ export async function connectToHub(
   const tls = needsTls(hub) && { tls: {} };
   const roots = (): string[] => trustedRoots(folder);
   const network = { servers: hub.split(","), timeout: TIMEOUT, ...PINGS, ...tls };
-  return connectOverTcp({ ...options, ...network }, { roots, name: certificateName });
+  return connectOverTcp({ ...options, ...network }, { roots, name: certificateName }).catch(
+    namingEachServer,
+  );
+}
+
+/** The client throws the last server's error. An unreachable one must not hide another's refusal. */
+function namingEachServer(error: unknown): never {
+  const reasons = [...failuresBefore(error)].map(
+    ([server, one]) => [server, one instanceof Error ? one.message : String(one)] as const,
+  );
+  if (new Set(reasons.map(([, reason]) => reason)).size < 2) throw error;
+  throw new Error(reasons.map((one) => one.join(": ")).join("; "), { cause: error });
 }
 
 /** Returns a function that connects to `urls`, or else to a member that the hub has announced. */

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { errors } from "@nats-io/transport-node";
 import { FleetManager } from "../../../../../office/manager/index.ts";
-import { failuresBefore } from "../../../client/connect-errors.ts";
+import { failuresBefore } from "../../../../../platform/clients/connect-errors.ts";
 import { serverList, type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError, isUnreachable } from "../../../errors.ts";
