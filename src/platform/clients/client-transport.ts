@@ -30,6 +30,11 @@ import { reportRefusals } from "./connect-errors.ts";
 const MAX_INFO_BYTES = 1024 * 1024;
 /** The members of INFO that `checkOptions` and the TLS upgrade need. */
 const INFO = struct("nats.ServerInfo", { proto: int, tls_required: bool, tls_available: bool });
+/**
+ * A server at `max_connections` says so before TLS, and closes. No other clear text is shown as the
+ * cause of a failed handshake, because the network may have written it.
+ */
+const FULL = "maximum connections exceeded";
 
 interface Endpoint {
   readonly hostname: string;
@@ -110,7 +115,10 @@ class TcpTransport implements Transport {
         const line = clear.subarray(0, clear.indexOf("\n") + 1);
         // With a fixed name, no other host's certificate would be accepted.
         this.#chunks = [this.#verification.name === undefined ? withoutAddresses(line) : line];
-        await this.#startTls(name, options);
+        await this.#startTls(name, options).catch((cause: unknown) => {
+          const isFull = clear.includes(`-ERR '${FULL}'`, line.length);
+          throw isFull ? new errors.ConnectionError(FULL) : cause;
+        });
       }
     } catch (error) {
       this.#socket.destroy();

@@ -87,3 +87,22 @@ test("a command names why a WebSocket cannot connect", PATIENCE, async (t) => {
   const { err } = await publish(t, `ws://127.0.0.1:${closed},ws://127.0.0.1:${port}`);
   match(err, new RegExp(`:${closed}: connect ECONNREFUSED.*:${port}: .* 502`));
 });
+
+test("a full server is named before TLS, and no other clear text is", PATIENCE, async (t) => {
+  let refusal = FULL;
+  const server = createServer((socket) => {
+    const info = `INFO {"proto":1,"tls_required":true}\r\n`;
+    socket
+      .on("error", () => {})
+      .resume()
+      .end(`${info}-ERR '${refusal}'\r\n`);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const url = `tls://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  equal((await publish(t, url)).err, `frond: error: nats: ${FULL}\n`);
+  refusal = "use nats:// instead";
+  const { code, err } = await publish(t, url);
+  equal(code, 1);
+  equal(err.includes(refusal), false);
+});
