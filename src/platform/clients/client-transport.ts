@@ -24,6 +24,7 @@ import { FROND_VERSION } from "../../runtime/version.ts";
 import { lookUp } from "../../transports/node/dns/lookup.ts";
 import { systemRoots } from "../../transports/node/tls/system-roots.ts";
 import { dialOptions, trustAnchors } from "../../transports/node/tls/tls-options.ts";
+import { queueMicrotask } from "../../transports/timers.ts";
 import { reportRefusals } from "./connect-errors.ts";
 
 /** The size limit of the server's first line. */
@@ -185,7 +186,7 @@ class TcpTransport implements Transport {
     if (!this.#hasSent) {
       this.#hasSent = true;
       socket.cork();
-      process.nextTick(() => socket.uncork());
+      queueMicrotask(() => socket.uncork());
     }
     socket.write(frame);
   }
