@@ -40,7 +40,7 @@ import {
   withPrefix,
 } from "../../spool/index.ts";
 
-const [DOT, ZERO, LOWER_R, TILDE] = [46, 48, 114, 126];
+const [DOT, ZERO, LOWER_Q, LOWER_R, TILDE] = [46, 48, 113, 114, 126];
 /** A letter, the marks, a sequence, and a dot or the tokens of a batch. */
 const SEQ_ROOM = 72;
 const BATCH_SUFFIX = new Slab(latin1Bytes(".$FI"));
@@ -77,10 +77,13 @@ export function withoutBatch(m: Message): Message {
   return Object.assign(new Message(), m, reply);
 }
 
-/** Whether a spool below this server has sent the message, outside a long batch. */
+/** Whether a spool below this server has sent the message, outside a long batch. Its own requests do not count. */
 export function isOfSpoolBelow(source: Link | null, m: Message): boolean {
   if (m.replyEnd === 0 || m.isOfService || source?.leaf?.isUplink !== false) return false;
-  return repeatAge(m.bytes, m.replyStart, m.replyEnd) !== NO_SPOOL && withoutBatch(m).replyEnd > 0;
+  const { bytes, replyStart, replyEnd } = m;
+  if (repeatAge(bytes, replyStart, replyEnd) === NO_SPOOL) return false;
+  const isRequest = bytes[bytes.indexOf(TILDE, replyStart) + SPOOL_TOKEN_LENGTH + 2] === LOWER_Q;
+  return !isRequest && withoutBatch(m).replyEnd > 0;
 }
 
 /** The start of a reply subject that reaches the spool which has sent it, and no publisher behind. */

@@ -41,6 +41,18 @@ test("a site whose links bring no spool opens none, and writes no file", async (
   equal(existsSync(`${chain.copy("site")}/spool`), false);
 });
 
+test("a site that has never reached its hub stores none of a machine's own requests", async (t) => {
+  const chain = await Chain.start(t, { site: "queue", siteFile: "jetstream: enabled" });
+  chain.cut();
+  await chain.restart("site", SECOND, "no files");
+  chain.at("site").subscribe("t.>");
+  await chain.restart("device", SECOND, "no files");
+  await run(10 * SECOND);
+  chain.publish(20);
+  await run(10 * SECOND);
+  deepEqual(counts(chain), [0, 20]);
+});
+
 test("a site sends its backlog after a restart, although no machine connects", async (t) => {
   const chain = await Chain.start(t, { site: "queue" });
   chain.at("site").subscribe("t.>");
