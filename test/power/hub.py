@@ -316,7 +316,8 @@ def generated_device_keeps_readings_after_one_push(env, _rng):
     conf = Path(env.dir, "acme/device.conf")
     generated = conf.read_text()
     fleet.start_device()
-    intervals = generated.replace("batch: true", "batch: true, sync: 5s").replace("domain: device", "domain: device, sync_interval: 5s")
+    intervals = generated.replace("batch: true", "batch: true, sync: 5s")
+    intervals = intervals.replace("domain: device", "domain: device, sync_interval: 5s")
     for text in (intervals, generated):
         conf.write_text(text)
         fleet.frond("fleet push acme pump")

@@ -24,7 +24,8 @@ function withGaps({ times, values }: ReadingChart, bands: Bands): uPlot.AlignedD
   const median = pauses.toSorted((a, b) => a - b)[pauses.length >> 1] ?? 0;
   const isAfterGap = (i: number): boolean =>
     (pauses[i] ?? 0) > Math.max(MINUTE, GAP_INTERVALS * median) ||
-    ((pauses[i] ?? 0) > 1 && bands.some(({ from, to }) => (times[i - 1] ?? 0) <= from && to <= (times[i] ?? 0) + 1));
+    ((pauses[i] ?? 0) > 1 &&
+      bands.some(({ from, to }) => (times[i - 1] ?? 0) <= from && to <= (times[i] ?? 0) + 1));
   return [
     times.flatMap((time, i) => (isAfterGap(i) ? [time - 1, time] : time)),
     values.flatMap((value, i) => (isAfterGap(i) ? [null, value] : value)),

@@ -17,7 +17,10 @@ function faultsOf(entries: string, top = ""): string[] {
 
 test("an entry has defaults, and takes sizes and durations as a spool does", () => {
   const limits = "max_age: 7m, max_bytes: 1.5KB, max_msgs: 0, discard: NEW";
-  const { streams: [log] = [], buckets: [state, copy] = [] } = load(`jetstream {
+  const {
+    streams: [log],
+    buckets: [state, copy],
+  } = load(`jetstream {
     ${stream(`${limits}, accept_loss { max_age: "420 sec", max_bytes: 1.5KB }`)}
     buckets: [{ name: state }, { name: copy, ttl: 1.5d, mirror { name: config, domain: hub } }]
   }`).options.jetstream;

@@ -138,7 +138,7 @@ class History {
   }
 
   publish(): void {
-    const isBacklog = this.h.settings.batch === true && this.hub.line === null;
+    const isBacklog = this.h.settings.batch && this.hub.line === null;
     for (let left = 1 + this.below(isBacklog ? 50 : 4); left > 0; left--) {
       const subject = SUBJECTS[this.below(3)] as string;
       const number = this.subjects.push(subject) - 1;

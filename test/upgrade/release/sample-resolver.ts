@@ -105,7 +105,7 @@ async function writeSavedRevocation(dir: string): Promise<void> {
 }
 
 /** A roster whose device `pump` has dialled with a revoked login. */
-export async function writeRefusal(dir: string): Promise<void> {
+async function writeRefusal(dir: string): Promise<void> {
   const keys = writeAccounts(dir);
   rmSync(join(dir, "jwt"), { recursive: true });
   const hub = await savingHubIn(dir, true);
