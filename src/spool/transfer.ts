@@ -36,6 +36,8 @@ export function copyOldest(source: SpoolQueue, target: Spool): number {
       const isMarked = record.wasServed(URGENT);
       if (isMarked) index.expectMarked();
       const seq = queue.appendCopy(record, age, spans.of(record.seq));
+      // The other spool may have sent it, and a Frond stream drops only a marked repeat.
+      queue.lastOfUnknownAge = seq;
       index.appended(record, seq, isMarked || index.isUrgent(record));
     }
   }

@@ -9,12 +9,15 @@ export class ServerSpoolHost implements SpoolHost {
   readonly port: FeaturePort;
   /** Makes the spool that uses this host run before the next flush. */
   wake = ignore;
+  /** A tab is often closed before the delay ends, and would then never report the discards. */
+  readonly skipsExpiryDelay: boolean;
   readonly #server: SpoolServer;
 
   /** Each spool has a host of its own, and all of them share one port. */
   constructor(server: SpoolServer, port = new FeaturePort(server.engine, "a spool")) {
     this.#server = server;
     this.port = port;
+    this.skipsExpiryDelay = server.sharesSpools === true;
   }
 
   /** A batch of input shares the engine's time, which saves a system call per message. */

@@ -17,6 +17,8 @@ export class Lane {
   lastUnconfirmed = 0;
   /** The highest sequence that was sent in its turn. */
   lastSent = 0;
+  /** The highest sequence that was sent out of turn, as a retry or as a `latest` value. */
+  lastAhead = 0;
   /** The longest link that ended while one and the same large message was crossing it. */
   longestInterrupted: Millis = 0;
   /** Batches stop after this many failures. Once they have stopped, the next link gets one try. */

@@ -1,7 +1,7 @@
 /** What removes a message from a spool: acknowledgements, refusals, learning and pacing. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { SpoolSettings } from "../../../src/spool/index.ts";
+import { copyOldest, type SpoolSettings } from "../../../src/spool/index.ts";
 import { Harness, numbers } from "./harness.ts";
 import { FULL, SimulatedHub } from "./simulated-hub.ts";
 
@@ -504,4 +504,18 @@ test("a message that the filter drops, or that is purged, does not count as conf
   const { confirmed, removed } = h.spool.state;
   deepEqual(confirmed, { stream: 0, hub: 1 });
   deepEqual(removed, { filtered: 2, served: 0, unneeded: 0, purged: 2 });
+});
+
+test("messages that another spool may have sent are marked as repeats, and later ones are not", () => {
+  const [closed] = site(3);
+  const open = new Harness({}, 2);
+  const hub = new SimulatedHub(open);
+  copyOldest(closed.spool.queue, open.spool);
+  open.publish("t.a", "new");
+  hub.connect();
+  for (let i = 0; i < 10; i++) hub.step();
+  deepEqual(
+    hub.arrived.map(({ isMarked }) => isMarked),
+    [true, true, true, false],
+  );
 });

@@ -37,8 +37,6 @@ class History {
   /** The promised messages that a power failure may still take. */
   unsynced: { number: number; seq: number }[] = [];
   readonly ids = new Map<number, string>();
-  /** The link on which each message arrived first. */
-  readonly links = new Map<number, number>();
   readonly newest = new Map<string, number>();
   counted = 0;
   /** The messages that this run of the spool has recovered or was given. */
@@ -155,11 +153,8 @@ class History {
   receive(message: Arrival): void {
     const [number, id] = [numberOf(message.body), idOf(message)];
     equal(message.subject, this.subjects[number]);
-    const link = this.links.get(number) ?? this.hub.links;
-    // A Frond stream would store it twice after an outage beyond its duplicate window.
-    if (link < this.hub.links && this.hub.stream.has(id))
-      ok(message.isMarked, `repeat ${number} has a mark`);
-    this.links.set(number, link);
+    // A Frond stream stores an unmarked repeat twice.
+    if (this.hub.stream.has(id)) ok(message.isMarked, `repeat ${number} has a mark`);
     if (this.ids.has(number)) return equal(id, this.ids.get(number), "a resent message's ID");
     ok(id !== "" && ![...this.ids.values()].includes(id), `message ${number} has a new ID`);
     this.ids.set(number, id);
