@@ -84,7 +84,10 @@ export class LogClock {
     if (isAdopted) this.#epochs = [[records.lastSeq, shift]];
     const isAfterJumps = newest !== null && (isAdopted || this.shiftOf(newest.seq) === 0);
     const stamped = isAfterJumps ? newest.time + this.shiftOf(newest.seq) : -Infinity;
-    const known = Math.max(this.#savedDate, stamped);
+    // A power cut can keep the records from after the clock was set, and lose the note of that jump.
+    const wasUnset = isFinite(this.#savedDate) && this.#savedDate < EARLIEST_DATE;
+    const isJumpLost = wasUnset && Math.min(stamped, date) >= EARLIEST_DATE;
+    const known = isJumpLost ? this.#savedDate : Math.max(this.#savedDate, stamped);
     const forward = Math.max(0, Math.min(knownJump, date - known));
     const jump = known === -Infinity ? 0 : this.#jumpBetween(known, date) || forward;
     this.jumpAtStart = jump;
