@@ -17,6 +17,7 @@ from figures import print_table
 from hub import HUB_CASES
 from lib import Env
 from runner import Case, run_cases
+from sites import SITE_CASES
 
 
 def main():
@@ -37,7 +38,7 @@ def main():
 
     if args.only:
         return print_table(run_case, seed)
-    every = DEFAULT_CASES + CASES + HUB_CASES + FAILED_SYNC_CASES
+    every = DEFAULT_CASES + CASES + HUB_CASES + SITE_CASES + FAILED_SYNC_CASES
     chosen = [case for case in every if not args.k or any(word in case.__name__ for word in args.k)]
     cases = [Case(f"{case.__name__}, seed {seed}", partial(run_case, case, seed)) for case in chosen]
     return run_cases(cases, args.j, retries=0, verbose=True) if cases else "no case was found"
