@@ -1,10 +1,12 @@
-/** Writes a consumer with `frond.revoked`, a queue with the note `mirrors`, and a service's account with `publicKey`. */
+/** Writes a consumer with `frond.revoked`, a queue with the note `mirrors`, and a service's accounts with `publicKey` and `confirmed`. */
 import { cpSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { newKey } from "../../../src/auth/index.ts";
 import { JetStreamApi } from "../../../src/office/manager/api.ts";
 import { noteRevocation } from "../../../src/office/manager/health/revocations.ts";
 import { type Server, startServer } from "../../../src/server/index.ts";
+import type { ServiceAccounts } from "../../../src/service/accounts.ts";
+import { PlanChanges } from "../../../src/service/plans/plan-changes.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { PATIENT, until } from "../../support/until.ts";
 import { accountJwt, crypto, openRegistry } from "../../unit/service/registry.ts";
@@ -17,6 +19,7 @@ export const MIRROR = { name: "COPY", mirror: { name: "ORIGIN" }, max_msgs: 77, 
 export async function writeSampleMarks(folder: string): Promise<void> {
   await writeRevoked(join(folder, "revoked"));
   await writeServiceKey(join(folder, "service-key"));
+  await writeServiceConfirmed(join(folder, "service-confirmed"));
   await writeMirrorNote(join(folder, "mirror-note"));
 }
 
@@ -44,6 +47,32 @@ async function writeServiceKey(dir: string): Promise<void> {
   mkdirSync(dir);
   writeFileSync(join(dir, "journal"), disk.journal);
   writeFileSync(join(dir, "key"), account.publicKey);
+  pack(dir);
+}
+
+/** A mail's text contains its token. */
+export function planChanges(registry: ServiceAccounts, mails: string[] = []): PlanChanges {
+  return new PlanChanges(registry, {
+    crypto,
+    send: async ({ text }) => void mails.push(text),
+    ask: async () => null,
+    verifyUrl: (token) => `token=${token}`,
+  });
+}
+
+async function writeServiceConfirmed(dir: string): Promise<void> {
+  const { registry, store, disk } = await openRegistry();
+  const account = newKey(crypto, "account");
+  await registry.push(account.key, accountJwt(account), "");
+  const mails: string[] = [];
+  const plans = planChanges(registry, mails);
+  await plans.choose(account.key, "Developer", "ann@example.com");
+  const token = /token=(\S+)/.exec(mails.join(""))?.[1] ?? "";
+  await plans.verify(token);
+  await store.close();
+  mkdirSync(dir);
+  writeFileSync(join(dir, "journal"), disk.journal);
+  writeFileSync(join(dir, "token"), token);
   pack(dir);
 }
 

@@ -8,7 +8,7 @@ import { MemoryDisk } from "../../unit/service/memory-disk.ts";
 import { openRegistry } from "../../unit/service/registry.ts";
 import { copyOf, releasesWith } from "./releases.ts";
 import { commandHub, frondFleet } from "./sample-commands.ts";
-import { MIRROR, mirroringPump } from "./sample-marks.ts";
+import { MIRROR, mirroringPump, planChanges } from "./sample-marks.ts";
 import { logIn, savingHubIn } from "./sample-resolver.ts";
 
 for (const release of ["format-1", ...releasesWith("saved-revocations")])
@@ -54,6 +54,18 @@ for (const release of ["format-1", ...releasesWith("service-key")])
     const { store } = await openRegistry(disk);
     equal(store.rows().next().value?.publicKey, readFileSync(join(dir, "key"), "utf8"));
     await store.close();
+  });
+
+for (const release of ["format-1", ...releasesWith("service-confirmed")])
+  test(`${release}: the account service knows the link that has confirmed a plan`, async (t) => {
+    const [dir, disk] = [copyOf(release, "service-confirmed"), new MemoryDisk()];
+    disk.journal = new Uint8Array(readFileSync(join(dir, "journal")));
+    const { registry, store } = await openRegistry(disk);
+    t.after(() => store.close());
+    const [plans, token] = [planChanges(registry), readFileSync(join(dir, "token"), "utf8")];
+    equal(store.rows().next().value?.plan, "Developer");
+    await rejects(plans.verify(token), { code: "CONFIRMED" });
+    await rejects(plans.verify(`${token.slice(0, -1)}!`), { code: "BAD_TOKEN" });
   });
 
 for (const release of ["format-1", ...releasesWith("mirror-note")])
