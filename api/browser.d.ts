@@ -952,7 +952,9 @@ interface LeafOptions {
     /** Also log debug lines. */
     readonly debug?: boolean | undefined;
 }
-interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "tokenAsUser" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "urgent" | "linger" | "maxBandwidth" | "filter" | "spool"> {
+interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "tokenAsUser" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "urgent" | "linger" | "maxBandwidth" | "filter"> {
+    /** Keeps outgoing messages while the link is down. A page keeps no delivered messages. */
+    readonly spool?: Omit<LeafnodesSpoolInput, "keepDelivered"> | null | undefined;
     /** The `ws://` or `wss://` URL of a hub's WebSocket listener, or several of one cluster. */
     readonly url?: string | readonly string[] | undefined;
     /** The same as `url`. */

@@ -1,5 +1,6 @@
 /** The types of the options of `startLeaf`. Names and units are those of `startServer`. */
 import type { RemoteOptionsInput } from "../config/index.ts";
+import type { LeafnodesSpoolInput } from "../config/options-input.ts";
 import type { SecretFunction } from "../config/secret-function.ts";
 import type { LogLevel } from "../core/index.ts";
 
@@ -45,8 +46,9 @@ export interface LeafRemoteInput extends Pick<
   | "linger"
   | "maxBandwidth"
   | "filter"
-  | "spool"
 > {
+  /** Keeps outgoing messages while the link is down. A page keeps no delivered messages. */
+  readonly spool?: Omit<LeafnodesSpoolInput, "keepDelivered"> | null | undefined;
   /** The `ws://` or `wss://` URL of a hub's WebSocket listener, or several of one cluster. */
   readonly url?: string | readonly string[] | undefined;
   /** The same as `url`. */

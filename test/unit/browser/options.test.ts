@@ -90,6 +90,12 @@ test("an invalid option is named, and its value is not repeated", async () => {
   }
 });
 
+test("the types and the reader both refuse keepDelivered", async () => {
+  // @ts-expect-error A page keeps no delivered messages.
+  const leaf = startLeaf({ remotes: [{ url, spool: { subjects: "a", keepDelivered: "1d" } }] });
+  await rejects(leaf, /spool\.keepDelivered: frond\/browser has no such option/);
+});
+
 test("without IndexedDB, a persistent spool is refused and one in memory works", async () => {
   const remote = { url, disabled: true };
   await rejects(startLeaf({ remotes: [{ ...remote, spool: { subjects: "a" } }] }), {
