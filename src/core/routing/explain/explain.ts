@@ -138,7 +138,7 @@ function whyNotAnnounced(link: Link, entry: InterestEntry, denied: boolean): Rea
     if (others.length === 0) {
       return reason(
         "echo",
-        `${interest} came over this link, and nothing is sent back to its origin`,
+        `${interest} is only that of this link or its spool, and nothing is sent back to its origin`,
       );
     }
     if (leaf.isolated) {
