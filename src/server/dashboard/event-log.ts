@@ -1,4 +1,5 @@
 /** The dashboard's list of recent events, in words. */
+import { snakeCase } from "../../config/tables/rows.ts";
 import type { EventRow, Level } from "../../monitoring/dashboard/views.ts";
 import type { EventConnection, ServerEvent } from "../../runtime/program/events.ts";
 
@@ -62,7 +63,7 @@ function describe(event: ServerEvent, who: string): [Topic, Level, string] {
     case "spool.full":
       return ["link", "warning", `${who} is full`];
     case "spool.discarding":
-      return ["link", "warning", `${who} discards messages (${event.reason})`];
+      return ["link", "warning", `${who} discards messages (${snakeCase(event.reason)})`];
     case "spool.drained":
       return ["link", "up", `${who} has sent its backlog`];
     case "reloaded":

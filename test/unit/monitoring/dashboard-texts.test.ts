@@ -95,7 +95,8 @@ test("events name a remote as its link does, and filters find the words of a sta
   for (let i = 0; i < 3; i++) leaf.publish("a", "x");
   const events = async () => (await view(leaf, "events")).rows.map(({ text }) => text).join("\n");
   await until("a spool's event", async () => (await events()).includes("The spool for"));
-  match(await events(), /The spool for north /);
+  await until("the discard", async () => (await events()).includes("discards"));
+  match(await events(), /The spool for north discards messages \(max_msgs\)/);
   doesNotMatch(await events(), /127\.0\.0\.1:/);
 
   await until("the hub to notice", async () => (await view(hub, "devices")).offline === 1);
