@@ -5,13 +5,14 @@ import {
   type Latin1,
   latin1,
   type Link,
-  type Message,
+  Message,
   readerOf,
   replyOf,
   utf8Bytes,
 } from "../../core/index.ts";
 import type { Spool } from "../../spool/index.ts";
 import type { ServerSpoolHost } from "./host.ts";
+import { withoutReply } from "./inbox.ts";
 
 /** Publishers wait while the unsent answers take more memory than this. */
 const MAX_PENDING_BYTES = 4 * 1024 * 1024;
@@ -53,6 +54,7 @@ export class Acknowledgements {
   readonly #peer: () => string;
   /** The answers for which no commit has been requested yet. */
   readonly #batch: Answer[] = [];
+  readonly #plain = new Message();
   #pendingBytes = 0;
 
   constructor(spool: Spool, host: ServerSpoolHost, peer: () => string) {
@@ -69,17 +71,7 @@ export class Acknowledgements {
   /** Stores the message without its reply subject, so that the hub does not answer it too. */
   add(publisher: Link, m: Message, served: string): void {
     const { log } = this.#spool.queue;
-    const { bytes, subjectStart, subjectEnd, payloadStart, headerLength, size } = m;
-    const plain = {
-      bytes,
-      subjectStart,
-      subjectEnd,
-      replyStart: 0,
-      replyEnd: 0,
-      payloadStart,
-      headerLength,
-      size,
-    };
+    const plain = withoutReply(m, this.#plain);
     const reply = replyOf(m);
     // A refused message must not wait in memory, because its publisher sends it again.
     const refusal =

@@ -9,7 +9,6 @@ import {
   isSubset,
   KIND_LEAF,
   type Latin1,
-  latin1Bytes,
   LeafState,
   Link,
   type Message,
@@ -202,7 +201,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
   }
 
   covers(subject: Latin1): boolean {
-    return this.#selection.indexOfSubject(latin1Bytes(subject), 0, subject.length) >= 0;
+    return this.#selection.covers(subject);
   }
 
   subjectAtHub(subject: Latin1): Latin1 {
@@ -211,10 +210,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
 
   /** The link's permissions see the new subject, but a local rule also stops a message that already waits. */
   deniesLocally(stored: SpoolRecord): boolean {
-    return (
-      this.spool.prefix.renames(stored) &&
-      !this.#selection.exports(stored.bytes, stored.subjectStart, stored.subjectEnd)
-    );
+    return this.spool.prefix.renames(stored) && !this.#selection.exports(stored);
   }
 
   /** Call it when the device may have got another name. */
@@ -415,8 +411,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
   }
 
   #isInTransit(source: Link | null, m: Message): boolean {
-    if (this.#transit === null || !isOfSpoolBelow(source, m)) return false;
-    return this.#selection.exports(m.bytes, m.subjectStart, m.subjectEnd);
+    return this.#transit !== null && isOfSpoolBelow(source, m) && this.#selection.exports(m);
   }
 
   /** A hub may send its permissions after the handshake, and change them later. */

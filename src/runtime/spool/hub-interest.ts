@@ -3,8 +3,8 @@
  * interest counts for at least a minute, because a hub that shuts down stops its streams before its
  * links. A hub that was never reached may want anything.
  */
-import { isValidInterest, type Latin1, type Link, type Millis, Sublist } from "../../core/index.ts";
-import { type SpoolHost, type Subjected, subjectOf } from "../../spool/index.ts";
+import { isValidInterest, type Latin1, type Link, type Millis } from "../../core/index.ts";
+import { type SpoolHost, type Subjected, Subscriptions } from "../../spool/index.ts";
 import type { Log } from "../../storage/index.ts";
 
 const NOTE = "hub.interest";
@@ -16,11 +16,12 @@ const NOTE_INTERVAL: Millis = 10_000;
 const MAX_SUBJECTS = 16_384;
 const SWEEP_INTERVAL: Millis = 60_000;
 const ALL = ">" as Latin1;
+const UNDERSCORE = 95;
 
 export class HubInterest {
   readonly #log: Log;
   readonly #host: SpoolHost;
-  #index: Sublist<true>;
+  #index: Subscriptions;
   /** The link's interest since the last sweep, and since the one before. */
   #recent = new Set<Latin1>();
   #earlier = new Set<Latin1>();
@@ -44,7 +45,7 @@ export class HubInterest {
 
   subscribed(subject: Latin1): void {
     if (!this.#add(subject) || this.#earlier.has(subject)) return;
-    if (isValidInterest(subject)) this.#index.insert(this.#recent.has(ALL) ? ALL : subject, true);
+    if (isValidInterest(subject)) this.#index.add([this.#recent.has(ALL) ? ALL : subject]);
     this.#isChanged = true;
   }
 
@@ -75,8 +76,7 @@ export class HubInterest {
   }
 
   mayWant(m: Subjected): boolean {
-    const subject = subjectOf(m);
-    return subject.startsWith("_") || this.#index.match(subject, []).length > 0;
+    return m.bytes[m.subjectStart] === UNDERSCORE || this.#index.match(m);
   }
 
   /** After a power cut, an outdated list would withhold a subject from the hub. */
@@ -99,8 +99,5 @@ export class HubInterest {
   }
 }
 
-function indexOf(subjects: Iterable<Latin1>): Sublist<true> {
-  const index = new Sublist<true>();
-  for (const one of subjects) if (isValidInterest(one)) index.insert(one, true);
-  return index;
-}
+const indexOf = (subjects: Iterable<Latin1>): Subscriptions =>
+  new Subscriptions([...subjects].filter((one) => isValidInterest(one)));

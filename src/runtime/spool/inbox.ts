@@ -20,11 +20,10 @@ import {
   latin1Bytes,
   type LeafState,
   type Link,
+  marksAt,
   Message,
   type Millis,
   newToken,
-  NO_SPOOL,
-  repeatAge,
   skipMarks,
   Slab,
   SPOOL_TOKEN_LENGTH,
@@ -34,6 +33,7 @@ import {
 import {
   type BatchPlace,
   hasAt,
+  type Incoming,
   numberAt,
   putSequence,
   type Reply,
@@ -77,13 +77,22 @@ export function withoutBatch(m: Message): Message {
   return Object.assign(new Message(), m, reply);
 }
 
+/** Points `into`, which has no reply subject, at the parts of `m` that a spool stores. */
+export function withoutReply(m: Message, into: Message): Incoming {
+  into.bytes = m.bytes;
+  into.subjectStart = m.subjectStart;
+  into.subjectEnd = m.subjectEnd;
+  into.payloadStart = m.payloadStart;
+  into.headerLength = m.headerLength;
+  into.size = m.size;
+  return into;
+}
+
 /** Whether a spool below this server has sent the message, outside a long batch. Its own requests do not count. */
 export function isOfSpoolBelow(source: Link | null, m: Message): boolean {
   if (m.replyEnd === 0 || m.isOfService || source?.leaf?.isUplink !== false) return false;
-  const { bytes, replyStart, replyEnd } = m;
-  if (repeatAge(bytes, replyStart, replyEnd) === NO_SPOOL) return false;
-  const isRequest = bytes[bytes.indexOf(TILDE, replyStart) + SPOOL_TOKEN_LENGTH + 2] === LOWER_Q;
-  return !isRequest && withoutBatch(m).replyEnd > 0;
+  const at = marksAt(m.bytes, m.replyStart, m.replyEnd);
+  return at > 0 && m.bytes[at] !== LOWER_Q && withoutBatch(m).replyEnd > 0;
 }
 
 /** The start of a reply subject that reaches the spool which has sent it, and no publisher behind. */

@@ -1,6 +1,6 @@
 /** HOT PATH (bench rows with a spool). Decides which messages a spool takes. */
 import {
-  latin1Bytes,
+  type Latin1,
   type Link,
   matchesBytes,
   type Message,
@@ -8,7 +8,7 @@ import {
   utf8ToLatin1,
   withName,
 } from "../../core/index.ts";
-import { Prefix } from "../../spool/index.ts";
+import { Patterns, Prefix, type Subjected, withSubject } from "../../spool/index.ts";
 import { mayAcknowledge } from "./acknowledgements.ts";
 import { hasSpoolReply } from "./inbox.ts";
 import { namedSubjects, type WantedSpool } from "./wanted.ts";
@@ -16,39 +16,39 @@ import { namedSubjects, type WantedSpool } from "./wanted.ts";
 const [BLANK, DOLLAR, UNDERSCORE] = [32, 36, 95];
 const STATUS_AT = "NATS/1.0".length;
 
+interface ExportLists {
+  readonly denied: Patterns;
+  readonly allowed: Patterns | null;
+}
+
 export class Selection {
   readonly #subjects: readonly Uint8Array[];
-  readonly #denied: readonly Uint8Array[];
-  readonly #allowed: readonly Uint8Array[] | null;
+  readonly #exported: ExportLists;
   readonly #takesRequests: boolean;
   readonly #acknowledges: boolean;
   readonly #hasPrefix: boolean;
   readonly #prefix: Prefix;
-  /** The local subjects that the export lists deny and allow under their new names. */
-  readonly #deniedAtHub: readonly Uint8Array[];
-  readonly #allowedAtHub: readonly Uint8Array[] | null;
+  /** The same lists for local subjects under their new names. */
+  readonly #exportedAtHub: ExportLists;
   /** The device's commands, which a prefix would turn into readings. */
-  readonly #commands: readonly Uint8Array[];
+  readonly #commands: Patterns;
 
   /** `name` is the value of `{{name()}}`, or "" if it is unknown. */
   constructor({ options, remote, policy }: WantedSpool, name = "") {
-    const patterns = (list: readonly string[]): Uint8Array[] => list.map((one) => utf8Bytes(one));
     const { denyExports = [], allowExports = null, fleet } = remote?.options ?? {};
-    this.#subjects = patterns(options.subjects);
-    this.#denied = patterns(policy.withCopies(denyExports));
-    this.#allowed = allowExports && patterns(allowExports);
+    const lists = (toLocal: (subject: Latin1) => Latin1[]): ExportLists => ({
+      denied: new Patterns(policy.withCopies(denyExports).map(utf8ToLatin1).flatMap(toLocal)),
+      allowed: allowExports && new Patterns(allowExports.map(utf8ToLatin1).flatMap(toLocal)),
+    });
+    this.#subjects = options.subjects.map((one) => utf8Bytes(one));
     this.#takesRequests = options.requests;
     this.#acknowledges = options.acknowledge;
     this.#hasPrefix = Boolean(options.prefix);
     this.#prefix = new Prefix(withName(options.prefix ?? "", name) ?? "");
-    const sources = (list: readonly string[]): Uint8Array[] =>
-      list
-        .flatMap((one) => this.#prefix.sourcesOf(utf8ToLatin1(one)))
-        .map((one) => latin1Bytes(one));
-    this.#deniedAtHub = sources(policy.withCopies(denyExports));
-    this.#allowedAtHub = allowExports && sources(allowExports);
+    this.#exported = lists((one) => [one]);
+    this.#exportedAtHub = lists((one) => this.#prefix.sourcesOf(one));
     const commands = this.#hasPrefix && fleet ? namedSubjects(fleet.subjects, name) : [];
-    this.#commands = patterns(policy.withCopies(commands));
+    this.#commands = new Patterns(policy.withCopies(commands).map(utf8ToLatin1));
   }
 
   /** The index of the first of the spool's subjects that takes the message, or -1. */
@@ -70,18 +70,22 @@ export class Selection {
       m.bytes[m.payloadStart + STATUS_AT] === BLANK
     )
       return -1;
-    return this.indexOfSubject(m.bytes, m.subjectStart, m.subjectEnd);
+    return this.#indexOfSubject(m);
+  }
+
+  /** Whether the spool takes a plain message on this subject. */
+  covers(subject: Latin1): boolean {
+    return this.#indexOfSubject(withSubject(subject)) >= 0;
   }
 
   /** Whether the remote's export lists stop a message under the subject that the prefix gives it. */
   deniesRenamed(m: Message): boolean {
-    if (!this.#prefix.renames(m)) return false;
-    return !passes(this.#deniedAtHub, this.#allowedAtHub, m.bytes, m.subjectStart, m.subjectEnd);
+    return this.#prefix.renames(m) && !passes(this.#exportedAtHub, m);
   }
 
   /** Whether those lists pass a local subject. */
-  exports(bytes: Uint8Array, start: number, end: number): boolean {
-    return passes(this.#denied, this.#allowed, bytes, start, end);
+  exports(m: Subjected): boolean {
+    return passes(this.#exported, m);
   }
 
   /** Whether the spool answers this message, if it takes it. */
@@ -89,7 +93,8 @@ export class Selection {
     return this.#acknowledges && m.replyEnd !== 0 && !hasSpoolReply(m) && mayAcknowledge(source, m);
   }
 
-  indexOfSubject(bytes: Uint8Array, start: number, end: number): number {
+  #indexOfSubject(m: Subjected): number {
+    const { bytes, subjectStart: start, subjectEnd: end } = m;
     const first = bytes[start];
     // A leading wildcard must not take inboxes and the subjects of servers.
     const isReserved = first === DOLLAR || first === UNDERSCORE;
@@ -99,30 +104,11 @@ export class Selection {
       if ((isReserved && pattern[0] !== first) || !matchesBytes(pattern, bytes, start, end)) {
         continue;
       }
-      if (matchesAny(this.#commands, bytes, start, end)) return -1;
-      return this.exports(bytes, start, end) ? i : -1;
+      return !this.#commands.match(m) && this.exports(m) ? i : -1;
     }
     return -1;
   }
 }
 
-function passes(
-  denied: readonly Uint8Array[],
-  allowed: readonly Uint8Array[] | null,
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): boolean {
-  if (matchesAny(denied, bytes, start, end)) return false;
-  return allowed === null || matchesAny(allowed, bytes, start, end);
-}
-
-function matchesAny(
-  patterns: readonly Uint8Array[],
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): boolean {
-  for (const pattern of patterns) if (matchesBytes(pattern, bytes, start, end)) return true;
-  return false;
-}
+const passes = ({ denied, allowed }: ExportLists, m: Subjected): boolean =>
+  !denied.match(m) && allowed?.match(m) !== false;

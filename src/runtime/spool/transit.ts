@@ -5,7 +5,6 @@
 import {
   type Account,
   GENERATED_ID,
-  getHeader,
   isHandedOver,
   isUrgentReply,
   latin1,
@@ -19,6 +18,7 @@ import {
 import {
   AT_SITE,
   EARLIER,
+  idValueAt,
   OUTSIDE,
   type Spool,
   SpoolRecord,
@@ -27,11 +27,14 @@ import {
 } from "../../spool/index.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { HubInterest } from "./hub-interest.ts";
-import { spoolReplyOf } from "./inbox.ts";
+import { spoolReplyOf, withoutReply } from "./inbox.ts";
 
 /** One generation of remembered IDs: while senders get `safe` promptly, and while they wait for the hub. */
 const [FEW_IDS, MANY_IDS] = [2 ** 15, 2 ** 18];
 const MAX_ID_LENGTH = 32;
+const [CR, BLANK, ID_START] = [13, 32, GENERATED_ID.charCodeAt(0)];
+/** Room for `keyOf` to put a hash and an ID together, so that it creates only one string. */
+const KEY = new Uint8Array(4 + MAX_ID_LENGTH);
 /** More than a spool can have in flight. */
 const MAX_UNSAFE = 2 ** 19;
 const PRUNE_INTERVAL = 1024;
@@ -60,10 +63,12 @@ export class Transit {
   readonly #spool: Spool;
   readonly #account: Account;
   readonly #record = new SpoolRecord();
-  readonly #withoutReply = new Message();
+  readonly #plain = new Message();
   /** The messages that were routed lately, by `keyOf`: their sequences in the spool, or 0. It is negative if only the hub was to get them. */
   #ids = new Map<string, number>();
   #olderIds = new Map<string, number>();
+  /** The key of the message that is being routed, or "" if only the hub is to get it. */
+  #keyAtSite = "";
   /**
    * The sequences that each link's `safe` waits for, in the order of their arrival. A message that
    * may be returned to its sender has its reply subject there, and any other has "". The sequence
@@ -91,10 +96,10 @@ export class Transit {
 
   /** Notes a message that is about to be routed. Returns whether the site's receivers have got it before. */
   isRepeat(source: Link, m: Message): boolean {
-    const key = this.#isAtSite(source, m) ? keyOf(m) : "";
-    const known = this.#lookUp(key);
+    const key = (this.#keyAtSite = this.#isAtSite(source, m) ? keyOf(m) : "");
+    const known = this.#lookUp(m);
     this.#remember(key, Math.abs(known ?? 0));
-    return known !== undefined && known >= 0 && isMarkedAsRepeat(m);
+    return key !== "" && known !== undefined && known >= 0;
   }
 
   /** Stores or refuses a message. `groups` have been served, and `isOutside` says that `subjects` does not cover it. */
@@ -159,24 +164,27 @@ export class Transit {
     let notes = groups;
     if (isOutside) notes += isAtSite ? ` ${OUTSIDE} ${AT_SITE}` : ` ${OUTSIDE}`;
     if (isUrgentReply(bytes, replyStart, replyEnd)) notes += ` ${URGENT}`;
-    let kept = m;
-    if (isHandedOver(bytes, replyStart, replyEnd)) {
-      notes += ` ${EARLIER}${repeatAge(bytes, replyStart, replyEnd)}`;
-      kept = Object.assign(this.#withoutReply, m, NO_REPLY);
-    }
+    const dropsReply = isHandedOver(bytes, replyStart, replyEnd);
+    if (dropsReply) notes += ` ${EARLIER}${repeatAge(bytes, replyStart, replyEnd)}`;
+    const kept = dropsReply ? withoutReply(m, this.#plain) : m;
     if (!this.#spool.add(kept, notes, null, !this.#mayEvict(source, m))) return 0;
-    const [key, { lastSeq }] = [keyOf(m), this.#spool.queue.log];
-    this.#remember(key, (this.#lookUp(key) ?? -1) < 0 ? -lastSeq : lastSeq);
+    const key = keyOf(m);
+    const { lastSeq } = this.#spool.queue.log;
+    const wasAtSite = key === this.#keyAtSite || (this.#lookUp(m) ?? -1) >= 0;
+    this.#remember(key, wasAtSite ? lastSeq : -lastSeq);
     return lastSeq;
   }
 
   /** The sequence of the message's first copy, if that is still in the spool; or 0. */
   #heldCopyOf(m: Message): number {
-    const seq = isMarkedAsRepeat(m) ? Math.abs(this.#lookUp(keyOf(m)) ?? 0) : 0;
+    const seq = Math.abs(this.#lookUp(m) ?? 0);
     return seq > 0 && this.#spool.queue.has(seq) ? seq : 0;
   }
 
-  #lookUp(key: string): number | undefined {
+  /** The entry of a message that is marked as a repeat. A first copy needs no lookup. */
+  #lookUp(m: Message): number | undefined {
+    if (repeatAge(m.bytes, m.replyStart, m.replyEnd) < 0) return undefined;
+    const key = keyOf(m);
     return this.#ids.get(key) ?? this.#olderIds.get(key);
   }
 
@@ -221,16 +229,18 @@ export class Transit {
   }
 }
 
-const NO_REPLY = { replyStart: 0, replyEnd: 0 };
 /** The notes replace a longer reply subject, unless the message keeps that. */
 const ROOM_FOR_NOTES = ` ${OUTSIDE} ${AT_SITE} ${URGENT}`;
 
-const isMarkedAsRepeat = (m: Message): boolean => repeatAge(m.bytes, m.replyStart, m.replyEnd) >= 0;
-
 /** A generated ID and the hash of its subject, so that only a sender of that subject can forge it; or "". */
-function keyOf({ bytes, replyStart, replyEnd, payloadStart, headerLength, hash }: Message): string {
-  if (repeatAge(bytes, replyStart, replyEnd) === OWN_ID) return "";
-  const header = latin1(bytes, payloadStart, payloadStart + headerLength);
-  const id = getHeader(header, "Nats-Msg-Id") ?? "";
-  return id.startsWith(GENERATED_ID) && id.length <= MAX_ID_LENGTH ? `${id} ${hash}` : "";
+function keyOf(m: Message): string {
+  const { bytes, hash } = m;
+  let at = idValueAt(m);
+  if (at === 0 || repeatAge(bytes, m.replyStart, m.replyEnd) === OWN_ID) return "";
+  while (bytes[at] === BLANK) at++;
+  if (bytes[at] !== ID_START) return "";
+  let length = 0;
+  for (; length < 4; length++) KEY[length] = hash >> (8 * length);
+  while (length < KEY.length && bytes[at] !== CR) KEY[length++] = bytes[at++] as number;
+  return bytes[at] === CR ? latin1(KEY, 0, length) : "";
 }

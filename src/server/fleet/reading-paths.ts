@@ -6,7 +6,6 @@ import {
   latin1ToUtf8,
   type MappingDefinition,
   type SubjectTransform,
-  utf8Bytes,
   utf8ToLatin1,
   withName,
 } from "../../core/index.ts";
@@ -45,10 +44,9 @@ export class ReadingPaths {
     const { spool } = this.#remote;
     const maySpool = !hasReply || spool?.requests === true || spool?.acknowledge === true;
     return this.mapped(subject).flatMap((mapped) => {
-      const bytes = utf8Bytes(mapped);
-      const isSpooled =
-        maySpool && (this.#selection?.indexOfSubject(bytes, 0, bytes.length) ?? -1) >= 0;
-      const atHub = isSpooled ? latin1ToUtf8(this.#prefix.atHub(utf8ToLatin1(mapped))) : mapped;
+      const local = utf8ToLatin1(mapped);
+      const isSpooled = maySpool && this.#selection?.covers(local) === true;
+      const atHub = isSpooled ? latin1ToUtf8(this.#prefix.atHub(local)) : mapped;
       return this.#exports(atHub) ? { mapped, atHub, isSpooled } : [];
     });
   }

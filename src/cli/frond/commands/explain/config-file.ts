@@ -7,7 +7,6 @@ import {
   finish,
   isTextSubset,
   type Latin1,
-  utf8Bytes,
   utf8ToLatin1,
   withMqttCopies,
   withName,
@@ -83,14 +82,12 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
 const hasMqtt = ({ mqtt }: Options): boolean => (mqtt?.port ?? 0) !== 0;
 
 function spoolNotes(options: Options, { account, subject }: Question): string[] {
-  const bytes = utf8Bytes(subject);
   const policy = hasMqtt(options)
     ? { withCopies: withMqttCopies, isUnneeded: () => false }
     : undefined;
   const wanted = wantedSpools(options, options.leafnodes.remotes, policy);
   const takes = (one: WantedSpool | null): boolean =>
-    one !== null &&
-    new Selection(one, nameOf(options, one)).indexOfSubject(bytes, 0, bytes.length) >= 0;
+    one !== null && new Selection(one, nameOf(options, one)).covers(utf8ToLatin1(subject));
   const template = new Templates(wanted, options.systemAccount ?? "$SYS").of(account);
   // The file does not say which devices have logged in, so each token may be a name.
   const device = subject
