@@ -20,7 +20,7 @@ const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\
 /** What follows the key in a payload to which a spool has added the time, and its greatest length. */
 const STAMPED = /^([\dT:-]{19}\.\d{6}Z)"(,"time_uncertain":true)?/;
 const STAMPED_BYTES = 50;
-const GENERATED_ID = /\nNats-Msg-Id: [\dA-Za-z]{10}\d+(?:-\d+)?\r/;
+const GENERATED_ID = /\nNats-Msg-Id: [~\dA-Za-z][\dA-Za-z]{9}\d+(?:-\d+)?\r/;
 /** The two lengths in a record's control line grow by less than this. */
 const LENGTHS_ROOM = 16;
 

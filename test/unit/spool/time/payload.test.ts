@@ -80,6 +80,7 @@ test("time_key puts the time beside a sensor's own, and keeps the first time of 
     equal(send(`{"time":"${own}"}`)[0], `{"published":"T","time":"${own}"}`);
   for (const [id, time] of [
     ["AbCdEfGh0j42", FIRST],
+    ["~bCdEfGh0j42", FIRST],
     ["sensor-42", "T"],
   ]) {
     const [body] = send(`{"time":"${FIRST}"}`, block(`Nats-Msg-Id: ${id}`));
