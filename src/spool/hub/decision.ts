@@ -17,6 +17,6 @@ export class Decision {
 
   /** Whether the message is sent with the ID that it was stored with, so that a stream recognises a repeat. */
   keepsId(stored: SpoolRecord): boolean {
-    return this.record.addedBytes > 0 || stored.addedBytes === 0;
+    return this.record.headerLength >= stored.headerLength;
   }
 }

@@ -46,7 +46,8 @@ export class MessageForms {
     this.isChecking = false;
     if (whole.size <= smallest && this.#refusals === null) return whole;
     const untimed = timed === stored ? whole : this.#ids.apply(stored);
-    const sizes: Sizes = [whole.size, untimed.size, stored.size - stored.addedBytes];
+    const { idBytes } = stored;
+    const sizes: Sizes = [whole.size, untimed.size, stored.size - idBytes];
     const ofHub = formWithin(link.maxPayload, sizes);
     const longest = Math.max(ofHub, this.#formForStream(stored, sizes, hub));
     let form = Math.max(longest, this.#formForAccount(sizes));
@@ -61,7 +62,7 @@ export class MessageForms {
     }
     if (ofHub === BARE && link.isNews(WITHOUT_ID))
       link.log("warn", `sends a message on ${goQuote(stored.subject)} ${WITHOUT_ID}`);
-    return form === UNTIMED || stored.addedBytes === 0 ? untimed : stored.withoutId();
+    return form === UNTIMED || idBytes === 0 ? untimed : stored.withoutId();
   }
 
   refused(seq: number, refusal: Refusal): void {

@@ -49,7 +49,7 @@ export function isFullFor(
   { config, state, maxMessageSize, accountRoom }: StreamFacts,
   record: SpoolRecord,
 ): boolean {
-  if (config.sealed === true || record.size - record.addedBytes > maxMessageSize) return true;
+  if (config.sealed === true || record.size - record.idBytes > maxMessageSize) return true;
   if (sizeOf(record) > accountRoom) return true;
   if (config.discard !== "new") return false;
   const { max_msgs: maxMsgs = 0, max_bytes: maxBytes = 0, max_msgs_per_subject: each = 0 } = config;

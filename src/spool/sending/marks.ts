@@ -9,7 +9,6 @@ import {
   NO_SPOOL,
   OWN_ID,
   OWN_ID_MARK,
-  repeatAge,
   UNKNOWN_AGE_MARK,
 } from "../../core/index.ts";
 import type { SpoolQueue } from "../queue.ts";
@@ -19,15 +18,10 @@ const FIRST_CHARACTER = GENERATED_ID.charCodeAt(0);
 
 /** `wasSent`: this run of the spool may have sent the message before. Returns "" for no mark. */
 export function markOf(record: SpoolRecord, queue: SpoolQueue, wasSent: boolean): string {
-  const { earlierAge } = record;
-  let earlier = earlierAge ?? FIRST_COPY;
-  // In a chain, the reply subject says what the previous spool knows about the ID.
-  if (record.addedBytes === 0) {
-    const { bytes, replyStart, replyEnd } = record;
-    earlier = replyEnd === 0 ? (earlierAge ?? NO_SPOOL) : repeatAge(bytes, replyStart, replyEnd);
-    if (earlier === OWN_ID || earlier === NO_SPOOL)
-      return mayLookGenerated(record) ? OWN_ID_MARK : "";
-  }
+  // In a chain, the previous spool has said what it knows about the ID.
+  const earlier = record.addedBytes === 0 ? record.senderAge : (record.earlierAge ?? FIRST_COPY);
+  if (record.addedBytes === 0 && (earlier === OWN_ID || earlier === NO_SPOOL))
+    return mayLookGenerated(record) ? OWN_ID_MARK : "";
   if (record.seq <= queue.lastOfUnknownAge) return UNKNOWN_AGE_MARK;
   if (!wasSent && earlier === FIRST_COPY) return "";
   const age = queue.ageOf(record);

@@ -214,6 +214,22 @@ for (const limit of ["max_msg_size", "max_payload"])
       await chain.expectAllOnce();
     });
 
+for (const [limit, options] of [
+  ["max_payload", { hub: "max_payload: 20000" }],
+  ["max_msg_size", { stream: { max_msg_size: 20_000 } }],
+  ["max_payload, with confirm: stream", { hub: "max_payload: 20000", spool: "confirm: stream" }],
+  ["max_msg_size, in memory", { stream: { max_msg_size: 20_000 }, isSiteVolatile: true }],
+] as const)
+  test(`a site omits a machine's generated ID to fit the hub's ${limit}`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue", ...options });
+    const local = chain.at("site").subscribe("t.>");
+    chain.publish(5);
+    chain.at("device").publish("t.a", `{"n":${++chain.published}}`.padEnd(20_000));
+    chain.publish(5);
+    await chain.expectAllOnce();
+    deepEqual([local.count, local.repeats], [11, 0]);
+  });
+
 test("a site that loses its uplink in a reload leaves the unconfirmed messages to the machine", async (t) => {
   const chain = await Chain.start(t, { site: "queue", isSiteVolatile: true });
   chain.at("site").subscribe("t.>");
