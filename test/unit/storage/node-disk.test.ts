@@ -295,6 +295,10 @@ test("folders that are created again are synced into their parents again, and th
   equal(await syncsOf("a/bb"), 1);
   disk.rename("a", "trash");
   equal(await syncsOf("a/b/c"), 4);
+  // Those who ask during a folder's sync share the next one, however many threads are free.
+  fsync.mock.resetCalls();
+  await Promise.all(Array.from({ length: 20 }, () => promisify(disk.syncFolder.bind(disk))("a/b")));
+  equal(fsync.mock.callCount(), 2);
 });
 
 test("reads leave the thread after a slow one, a series of misses, or an idle time", () => {

@@ -38,7 +38,7 @@ test("the disk logs an exception in each kind of completion, and completes the o
     (done) => disk.remove("a/file", done),
   ];
   for (const operation of operations) {
-    // The third and the fourth sync of a folder wait in the queue, and share one fsync.
+    // The later syncs of a folder wait for the first, and share one fsync.
     for (let i = 0; i < 3; i++) operation(boom);
     equal(await outcome(operation), null);
     await until("three errors", () => log.length === 3);
