@@ -82,7 +82,7 @@ export class StreamPongs {
     };
     const commit = (): void => {
       for (const [stream, harmless] of streams)
-        stream.whenCommitted((failures) => {
+        stream.whenCommitted(link, (failures) => {
           if (failures > harmless) this.#fail(link, stream);
           committed();
         });
@@ -99,7 +99,7 @@ export class StreamPongs {
     const text = "A stream has failed to store spooled messages, and cannot answer them";
     this.#engine.log("warn", link, `${text}. They are sent again on a new link when it recovers`);
     const check = (): void =>
-      stream.whenCommitted((failures) => {
+      stream.whenCommitted(link, (failures) => {
         if (failures < Infinity) this.#engine.close(link, "Stale Connection", false);
         else if (isOpen(link)) timer.set(RECOVERY_CHECK);
       });

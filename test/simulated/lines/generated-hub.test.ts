@@ -9,6 +9,7 @@ import { clock, run } from "./virtual-time.ts";
 
 const { frondBlock } = await import("../../../src/office/setup/templates.ts");
 const { directory } = await import("../../../src/testing/servers/directory.ts");
+const { FeaturePort } = await import("../../../src/core/index.ts");
 const { Client } = await import("./client.ts");
 
 const ROOT = directory();
@@ -69,6 +70,24 @@ for (const [name, settings, least, most] of [
     ok(count >= least && count <= most, `${count} syncs`);
     equal(await site.stored(), site.published);
   });
+
+test("a device's PINGs start no sync", async (t) => {
+  const { site, syncs } = await start(t, frondBlock());
+  const link = site.leaf.remotes.all[0]?.link;
+  ok(link);
+  const port = new FeaturePort(site.leaf.engine, "a test");
+  const [before, answered] = [syncs(), link.paced?.window.answered ?? Number.NaN];
+  for (let n = 0; n < 100; n++) {
+    site.publish();
+    await run(25);
+    port.confirmMessages(link, true);
+    await run(25);
+  }
+  ok((link.paced?.window.answered ?? 0) - answered >= 100, "a PONG waits for no sync");
+  await site.drain(250 + SYNC_TIME + 10);
+  ok(syncs() - before <= 24, `${syncs() - before} syncs`);
+  equal(await site.stored(), site.published);
+});
 
 test("the acknowledgements of 400 readings cause few PINGs from the hub", async (t) => {
   const { site } = await start(t, frondBlock());

@@ -38,6 +38,9 @@ export class SharedSync {
   readonly #store: Handler;
   readonly #timer: Timer;
   readonly #paces = new WeakMap<object, Pace>();
+  /** The links whose readings wait, and the callbacks of `afterReadingsOf`. */
+  readonly #senders = new Set<object | null>();
+  readonly #waiters: ((areStored: boolean) => void)[] = [];
   #queue: MessageQueue | null = null;
   #hasReadings = false;
 
@@ -64,16 +67,25 @@ export class SharedSync {
     this.#hasReadings = true;
     const queue = (this.#queue ??= bus.queue(this.#store));
     queue.add(message);
+    this.#senders.add(bus.leafSender());
     const maxBytes = Math.min(MAX_QUEUED_BYTES, options.maxBufferedSize * BUFFER_PART);
     if (queue.bytes >= maxBytes || queue.length >= options.maxBufferedMsgs * BUFFER_PART)
-      queue.drain();
+      this.drain();
     else if (queue.length === 1) store.holdWrites();
     return true;
   }
 
   /** Stores the waiting readings now. */
   drain(): void {
-    if (this.#queue !== null && this.#queue.length > 0) this.#queue.drain();
+    if (this.#queue === null || this.#queue.length === 0) return;
+    this.#queue.drain();
+    this.#release(true);
+  }
+
+  /** Calls back when the link has no waiting reading. Ending the wait for it would cost a sync for each PING of each device. */
+  afterReadingsOf(link: object, done: (areStored: boolean) => void): void {
+    if (this.#senders.has(link)) this.#waiters.push(done);
+    else done(true);
   }
 
   /** Readings that still wait get no response, so their spools keep them. */
@@ -82,6 +94,12 @@ export class SharedSync {
     this.#queue = null;
     if (this.isInInterval) this.#stream.store.flush();
     this.isInInterval = false;
+    this.#release(false);
+  }
+
+  #release(areStored: boolean): void {
+    this.#senders.clear();
+    if (this.#waiters.length > 0) for (const done of this.#waiters.splice(0)) done(areStored);
   }
 
   #endInterval(): void {
