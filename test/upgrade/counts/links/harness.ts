@@ -2,7 +2,7 @@
  * Loads `test/simulated/lines` of a built checkout. Each build brings its own, because that code uses the
  * server's internals. All share one virtual clock, so two builds can be the ends of one link.
  */
-import { register } from "node:module";
+import { registerHooks } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as clients from "../../../simulated/lines/client.ts";
@@ -14,7 +14,11 @@ export type Harness = Pick<typeof sites, "startSimulated" | "connectOver" | "sto
   Pick<typeof lines, "Line"> &
   Pick<typeof clients, "Client" | "Tally">;
 
-register("./one-clock.js", import.meta.url);
+const CLOCK = new URL("../../../simulated/lines/virtual-time.js", import.meta.url).href;
+registerHooks({
+  resolve: (specifier, context, next) =>
+    next(specifier.endsWith("/virtual-time.js") ? CLOCK : specifier, context),
+});
 
 async function loadHarness(root: string): Promise<Harness> {
   const folder = join(root, "dist/test/simulated/lines");
