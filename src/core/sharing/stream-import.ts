@@ -8,10 +8,10 @@ import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
 import { withoutStoredCopy } from "./mqtt-header.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
-import type { Link, Receiver, Subscription } from "../model/link/link.ts";
+import { type Link, readerOf, type Receiver, type Subscription } from "../model/link/link.ts";
 import { type StoredNames, storedNames } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_STREAM, Message, subjectOf } from "../model/message.ts";
-import { isLeafEcho } from "../routing/forward/to-leaf.ts";
+import { takesJobs } from "../routing/forward/to-leaf.ts";
 import { deliverToSub } from "../routing/deliver/deliver-one.ts";
 import { deliverTraced } from "../routing/trace/deliver-traced.ts";
 import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
@@ -200,6 +200,8 @@ export class StreamImport {
   ): number {
     const { target } = shadow;
     if (target.link.kind === KIND_LEAF) return this.#deferToLeaf(engine, source, m, target);
+    if (target.receiver?.isRelay === true)
+      queue = this.#servedElsewhere(engine, source, m, target.account);
     const stored = storedNames(engine, source, m);
     const view = stored === null ? this.#enter(engine, m) : this.#enterStored(engine, m, stored);
     if (view === null) return 0;
@@ -213,6 +215,26 @@ export class StreamImport {
     view.imported = imported;
     leave(engine, m, view);
     return delivered;
+  }
+
+  /** A queue group spans an import, so the importer's spool must know of the members in other accounts. */
+  #servedElsewhere(
+    engine: SharingHost,
+    source: Link | null,
+    m: Message,
+    importer: Account,
+  ): Latin1 {
+    let names = "";
+    for (const group of this.exporter.resolve(m).result.queues) {
+      if (m.queues?.includes(group.name) === false) continue;
+      let isServed = Boolean(engine.clustering?.nearestGateway(source, m, group));
+      for (let i = 0; i < group.subs.length && !isServed; i++) {
+        const { account, link } = readerOf(group.subs[i] as Subscription);
+        isServed = account !== importer && takesJobs(source, m, link);
+      }
+      if (isServed) names = names === "" ? group.name : `${names} ${group.name}`;
+    }
+    return names as Latin1;
   }
 
   /** `m` under the local subject. Must be followed by `leave`. */
@@ -275,7 +297,7 @@ export class StreamImport {
     if (view === null) return false;
     const { imported } = view;
     view.imported = IMPORTED_AS_STREAM;
-    const may = !isLeafEcho(source, view, link) && permitsQueue(engine, link, view, target);
+    const may = takesJobs(source, view, link) && permitsQueue(engine, link, view, target);
     view.imported = imported;
     leave(engine, m, view);
     return may;

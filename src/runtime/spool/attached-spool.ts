@@ -17,6 +17,7 @@ import {
   type QueueGroup,
   type Relay,
   Subscription,
+  takesJobs,
   utf8ToLatin1,
   withName,
 } from "../../core/index.ts";
@@ -243,8 +244,8 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
     this.#subscriptions = this.#subjects.map((subject, position) => {
       const index = position < options.subjects.length ? position : -1;
       const isCopy = subject.startsWith("$MQTT.");
-      const receive = (source: Link | null, m: Message): number =>
-        isCopy && skipsCopies() ? 0 : this.#take(source, m, index);
+      const receive = (source: Link | null, m: Message, servedElsewhere: string): number =>
+        isCopy && skipsCopies() ? 0 : this.#take(source, m, index, servedElsewhere);
       return this.host.port.subscribe(this.#account, subject, {
         takesImports: true,
         isRelay: true,
@@ -423,7 +424,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
     this.spool.queue.log.setNote(NO_COPIES_NOTE, isDenied ? "1" : null);
   }
 
-  #take(source: Link | null, m: Message, index: number): number {
+  #take(source: Link | null, m: Message, index: number, servedElsewhere: string): number {
     const transit = this.#isInTransit(source, m) ? this.#transit : null;
     // Of overlapping subjects, only the first stores the message.
     if ((index < 0 && transit === null) || this.#selection.indexOf(source, m) !== index) return 0;
@@ -438,7 +439,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
       this.#writer = source;
     }
     const { queues } = this.#account.resolve(m).result;
-    const served = servedGroups(this, source, m, queues);
+    const served = joined(servedElsewhere, servedGroups(this, source, m, queues));
     if (source !== null && this.#selection.acknowledges(source, m))
       return this.#takeAndAnswer(source, m, served);
     const single = withoutBatch(m);
@@ -496,6 +497,8 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
   }
 }
 
+const joined = (a: string, b: string): string => (a === "" || b === "" ? a + b : `${a} ${b}`);
+
 /** The queue groups that get the message now, or got it before it came here. */
 function servedGroups(
   own: AttachedSpool,
@@ -512,15 +515,9 @@ function servedGroups(
     if (isServed && isTold) continue;
     // An isolated sender cannot name the groups behind other leaf links, and has served only its own.
     if (isServed && source?.leaf?.isolated === true) isServed = hasMemberAt(source, subs);
-    for (let i = 0; i < subs.length && !isServed; i++) {
-      const { link } = subs[i] as Subscription;
-      isServed =
-        link.leaf === null
-          ? link !== source || link.echo
-          : link.leaf.relay?.claims(source, m) !== true && !isLeafEcho(source, m, link);
-    }
-    if (isServed || isLeftToOther(own, source, m, subs))
-      served = served === "" ? name : `${served} ${name}`;
+    for (let i = 0; i < subs.length && !isServed; i++)
+      isServed = takesJobs(source, m, (subs[i] as Subscription).link);
+    if (isServed || isLeftToOther(own, source, m, subs)) served = joined(served, name);
   }
   return served;
 }
