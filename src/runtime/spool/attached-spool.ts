@@ -510,13 +510,15 @@ function servedGroups(
   const isTold =
     custody?.isAtSite === true && custody.isWanted && m.queues !== null && hasSpoolReply(m);
   let served = isTold ? custody.served : "";
-  for (const { name, subs } of queues) {
+  for (const group of queues) {
+    const { name, subs } = group;
     let isServed = m.queues !== null && !m.queues.includes(name);
     if (isServed && isTold) continue;
     // An isolated sender cannot name the groups behind other leaf links, and has served only its own.
     if (isServed && source?.leaf?.isolated === true) isServed = hasMemberAt(source, subs);
     for (let i = 0; i < subs.length && !isServed; i++)
       isServed = takesJobs(source, m, (subs[i] as Subscription).link);
+    isServed ||= Boolean(own.server.engine.clustering?.nearestGateway(source, m, group));
     if (isServed || isLeftToOther(own, source, m, subs)) served = joined(served, name);
   }
   return served;
