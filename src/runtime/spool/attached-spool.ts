@@ -377,7 +377,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
 
   /** Call it once for each message of another spool that no spool refuses. */
   isRepeat(source: Link, m: Message): boolean {
-    return source.account === this.#account && this.#transit?.isRepeat(source, m) === true;
+    return this.#transit?.isRepeat(source, m) === true;
   }
 
   incoming(m: Message): Message | null {

@@ -96,7 +96,8 @@ export class Transit {
 
   /** Notes a message that is about to be routed. Returns whether the site's receivers have got it before. */
   isRepeat(source: Link, m: Message): boolean {
-    const key = (this.#keyAtSite = this.#isAtSite(source, m) ? keyOf(m) : "");
+    if (source.account !== this.#account && !this.#imports(source, m)) return false;
+    const key = (this.#keyAtSite = this.#isAtSite(source, m, source.account) ? keyOf(m) : "");
     const known = this.#lookUp(m);
     this.#remember(key, Math.abs(known ?? 0));
     return key !== "" && known !== undefined && known >= 0;
@@ -207,11 +208,20 @@ export class Transit {
   }
 
   /** Whether anybody but this spool's hub gets the message. Another hub counts too. */
-  #isAtSite(source: Link, m: Message): boolean {
-    const { singles, queues, servers, fans } = this.#account.resolve(m).result;
+  #isAtSite(source: Link, m: Message, account = this.#account): boolean {
+    const { singles, queues, servers, fans } = account.resolve(m).result;
     if (fans.length > 0 || this.#hasOther(singles, source)) return true;
     for (const { subs } of queues) if (this.#hasOther(subs, source)) return true;
     return this.#hasOther(servers, source);
+  }
+
+  /** Whether a stream import brings this spool a message of another account. */
+  #imports(source: Link, m: Message): boolean {
+    for (const sub of source.account.resolve(m).result.singles) {
+      const { account, receiver } = readerOf(sub);
+      if (account === this.#account && receiver?.isRelay === true) return true;
+    }
+    return false;
   }
 
   #hasOther(subs: readonly Subscription[], source: Link): boolean {

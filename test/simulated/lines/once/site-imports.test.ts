@@ -37,3 +37,22 @@ for (const worker of ["importer", "exporter", "none"] as const)
     await chain.drain();
     deepEqual([jobs.count, jobs.repeats], [80, 0]);
   });
+
+test("a machine's reconnect in an outage repeats nothing at a site without a store_dir", async (t) => {
+  const { chain, importer } = await start(t, { isSiteVolatile: true });
+  const tallies = [
+    chain.at("hub").subscribe("x.t.>"),
+    chain.at("site").subscribe("t.>"),
+    importer.subscribe("x.t.>"),
+    importer.subscribe("x.t.> workers"),
+  ];
+  await run(5 * SECOND);
+  chain.cut();
+  await run(SECOND);
+  chain.publish(30);
+  await run(5 * SECOND);
+  chain.lan.reset();
+  await run(30 * SECOND);
+  await chain.drain();
+  for (const { count, repeats } of tallies) deepEqual([count, repeats], [30, 0]);
+});
