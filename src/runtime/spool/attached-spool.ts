@@ -346,6 +346,12 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
     return link === this.#writer ? this.spool.queue.log.lastSeq : (this.#written.get(link) ?? 0);
   }
 
+  /** The link's spool may repeat its messages through another site, so the copies here may arrive second. */
+  senderLeft(link: Link): void {
+    const { queue } = this.spool;
+    queue.lastOfUnknownAge = Math.max(queue.lastOfUnknownAge, this.writtenBy(link));
+  }
+
   /** Moves the messages of a stand-in here. The next flush of its publishers waits for the copies. */
   takeOver(standIn: AttachedSpool): void {
     const [{ spool }, { queue }] = [this, standIn.spool];

@@ -201,6 +201,8 @@ export class SpoolService {
   }
 
   linkClosed(link: Link, reason?: ClosedState): void {
+    if (link.leaf?.custody.isAtSite === true)
+      for (const uplink of this.#ofRemotes.values()) uplink.senderLeft(link);
     const linked = this.#spoolOf.get(link);
     if (linked === undefined) return;
     this.#spoolOf.delete(link);
