@@ -156,6 +156,27 @@ slowTest("100,000 readings cross a long line in 10 round trips", (t) =>
   replayWithin(t, 100_000, 10),
 );
 
+for (const [roundTrips, limit] of [
+  [1.3, 6 * SECOND],
+  [2.3, 9 * SECOND],
+  [3.3, 17 * SECOND],
+] as const) {
+  test(`a live message waits little if 256 kbit/s drop to 9.6 after ${roundTrips} round trips of a replay`, async (t) => {
+    const site = await Site.start(t, { up: 256, roundTrip: 600 });
+    const live = site.atHub.subscribe("unspooled");
+    await site.warmUp();
+    site.line.reset();
+    site.publish(3000);
+    await run(1);
+    await site.connect();
+    await run(roundTrips * 600);
+    site.line.up.rate = site.line.down.rate = 9.6 / 8;
+    await run(600);
+    site.publish(1, "unspooled");
+    await site.timeUntil("the live message", () => live.count === 1, limit);
+  });
+}
+
 slowTest("the window follows a round trip that grows during a replay", async (t) => {
   const site = await Site.start(t, { up: 1000, roundTrip: 50 });
   site.publish(20_000, "t.a", 1000);

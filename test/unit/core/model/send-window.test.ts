@@ -84,7 +84,7 @@ function longLine(isShort = false) {
   window.handshakeStep(600, 900, now);
   window.keepShort(isShort);
   /** Fills the window, and answers its PINGs. Returns the bytes that it put on the wire. */
-  return (bytesPerMs = Infinity, stall = 0): number => {
+  return (bytesPerMs = Infinity, stall = 0, isTogether = false): number => {
     const [sentAt, before] = [now, wire];
     const pongs: number[] = [];
     while (window.room(now, 0) > 0) {
@@ -96,7 +96,7 @@ function longLine(isShort = false) {
       }
       window.wrote(wire, now);
     }
-    for (now of pongs) {
+    for (now of isTogether ? pongs.map(() => Math.max(...pongs)) : pongs) {
       window.wantsProbe(now, true);
       window.ponged(now, 0);
     }
@@ -110,6 +110,17 @@ test("the first windows count the bytes on the wire, and reach TCP's on a fast l
   assert.equal(slow(1.2), 4250);
   assert.ok(slow(1.2) <= 4250);
   assert.equal(short(), 1250);
+});
+
+test("a line of 256 kbit/s gets no larger start, and its first window does not double", () => {
+  const round = longLine();
+  assert.deepEqual([round(32), round(32)], [4250, 4250]);
+  assert.ok(round(32) > 8000);
+});
+
+test("PONGs that a stall brings together raise the start only to a second of output", () => {
+  const round = longLine();
+  assert.deepEqual([round(6, 0, true), round(6)], [4250, 6000]);
 });
 
 test("the window doubles again after one late round trip, but not after two", () => {
