@@ -84,7 +84,11 @@ function longLine(isShort = false) {
   window.handshakeStep(600, 900, now);
   window.keepShort(isShort);
   /** Fills the window, and answers its PINGs. Returns the bytes that it put on the wire. */
-  return (bytesPerMs = Infinity, stall = 0, isTogether = false): number => {
+  return (
+    bytesPerMs = Infinity,
+    stall = 0,
+    { isTogether = false, isSameRead = false } = {},
+  ): number => {
     const [sentAt, before] = [now, wire];
     const pongs: number[] = [];
     while (window.room(now, 0) > 0) {
@@ -98,7 +102,7 @@ function longLine(isShort = false) {
     }
     for (now of isTogether ? pongs.map(() => Math.max(...pongs)) : pongs) {
       window.wantsProbe(now, true);
-      window.ponged(now, 0);
+      window.ponged(now, 0, isSameRead);
     }
     return wire - before;
   };
@@ -118,9 +122,14 @@ test("a line of 256 kbit/s gets no larger start, and its first window does not d
   assert.ok(round(32) > 8000);
 });
 
+test("a slow process that handles the PONGs of one read does not make a fast line look slow", () => {
+  const round = longLine();
+  assert.deepEqual([round(32, 0, { isSameRead: true }), round()], [4250, 16_500]);
+});
+
 test("PONGs that a stall brings together raise the start only to a second of output", () => {
   const round = longLine();
-  assert.deepEqual([round(6, 0, true), round(6)], [4250, 6000]);
+  assert.deepEqual([round(6, 0, { isTogether: true }), round(6)], [4250, 6000]);
 });
 
 test("the window doubles again after one late round trip, but not after two", () => {
