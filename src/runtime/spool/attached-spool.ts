@@ -377,7 +377,9 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
   refuses(source: Link, m: Message): boolean {
     const transit = this.#transit;
     if (!transit || source.account !== this.#account || !this.#isInTransit(source, m)) return false;
-    const isTaken = this.selects(source, m) || transit.mayBeWanted(m);
+    const isTaken =
+      this.selects(source, m) ||
+      (transit.mayBeWanted(m) && !isLeafEcho(source, m, this.link ?? this.#absentLink));
     return isTaken && transit.refuses(source, m);
   }
 
@@ -436,7 +438,8 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
     if ((index < 0 && transit === null) || this.#selection.indexOf(source, m) !== index) return 0;
     if (index < 0 ? !transit?.mayBeWanted(m) : this.#selection.deniesRenamed(m)) return 0;
     const to = this.#connection?.link ?? this.#absentLink;
-    if (isLeafEcho(source, m, to, true)) {
+    // Only written subjects are a permission to pass isolation.
+    if (isLeafEcho(source, m, to, index >= 0)) {
       if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);
       return 0;
     }

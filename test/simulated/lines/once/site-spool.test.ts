@@ -376,3 +376,18 @@ test("a site sends its machines' backlog in batches", async (t) => {
   const confirmed = chain.spoolOf("site")?.state.batches?.confirmed ?? 0;
   ok(confirmed > 400, `${confirmed} in batches`);
 });
+
+for (const [spool, atHub] of [
+  ["", 0],
+  ["spool { max_msgs: 5 }", 0],
+  ['spool { subjects: ["t.>"] }', 10],
+] as const)
+  test(`an isolated uplink gets only the subjects of a written spool (${spool})`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue", siteRemote: `isolate: true\n${spool}` });
+    const local = chain.at("site").subscribe("*.a");
+    const far = chain.at("hub").subscribe("*.a");
+    await run(5 * SECOND);
+    chain.publish(20, ["t.a", "u.a"]);
+    await chain.drain();
+    deepEqual([local.count, far.count, (await chain.stored()).count], [20, atHub, atHub]);
+  });
