@@ -303,7 +303,7 @@ def hub_survives_a_start_with_a_wrong_date(env, _rng):
     fleet.read(1)
     fleet.drain()
     true("date has advanced" in fleet.manage(), "no warning")
-    eq(fleet.state("old"), "waiting")
+    true("hides expired ones" in fleet.manage("result old"), "a hidden request is called absent")
     fleet.install(('"10m"', '"0"'))
     fleet.cut()
     eq(fleet.stored(), 11)

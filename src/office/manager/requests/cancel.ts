@@ -128,7 +128,7 @@ export async function cancelRequest(
 ): Promise<RequestRow[]> {
   const ledger = new Ledger(api, { id, withAnswers: true });
   const found = await withdraw(api, ledger, force);
-  if (ledger.entries.length === 0) throw noRequest(id);
+  if (ledger.entries.length === 0) throw noRequest(id, found);
   const left = casesOf(found).filter(({ isStored, consumer }) => isStored && consumer === null);
   if (left.length === 0) return rowsOf(ledger, found);
   throw new FleetError(

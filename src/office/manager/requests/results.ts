@@ -35,10 +35,12 @@ export interface ResultsOptions {
  * An expired message leaves no ID at the hub. A delete marker has none of its headers, and a republish
  * or a source selects only by subject, so it would also store every plain command.
  */
-export const noRequest = (id: string): FleetError =>
+export const noRequest = (id: string, { stream }: Survey): FleetError =>
   new FleetError(
     "NO_REQUEST",
-    `the hub has no request with the ID ${id}. If another client published it, it may have expired at the hub before "frond fleet result" first saw it. A device that took it in time can still report a result`,
+    stream.expiry_delayed === true
+      ? `the hub shows no request with the ID ${id}, but it hides expired ones after its start. If its date is wrong, correct it now, and they return`
+      : `the hub has no request with the ID ${id}. If another client published it, it may have expired at the hub before "frond fleet result" first saw it. A device that took it in time can still report a result`,
   );
 
 /** An online device answers before a survey would be worth its calls. Null if some have not. */
@@ -90,7 +92,7 @@ export async function readResults(
         : Promise.reject(error),
     );
   }
-  if (ledger.entries.length === 0) throw noRequest(id);
+  if (ledger.entries.length === 0) throw noRequest(id, found);
   return rowsOf(ledger, options.wait === true ? await wait(api, ledger, found, options) : found);
 }
 
