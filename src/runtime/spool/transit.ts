@@ -39,8 +39,8 @@ const KEY = new Uint8Array(4 + MAX_ID_LENGTH);
 /** More than a spool can have in flight. */
 const MAX_UNSAFE = 2 ** 19;
 const PRUNE_INTERVAL = 1024;
-/** The part of the limits that messages may fill which the hub does not take now. The rest keeps the others moving. */
-const STUCK_SHARE = 0.9;
+/** The part of the limits that a backlog may fill. The rest is a reserve for messages that the hub takes now. */
+const BACKLOG_SHARE = 0.9;
 const TOO_LARGE = 10_054;
 /** By default, JetStream's error for a full queue, whose retries do not wait for the byte budget. */
 const refusal = (description: string, code = 429, err_code = 10_167): string =>
@@ -80,8 +80,6 @@ export class Transit {
    * is negative if a receiver at the site has got the message.
    */
   readonly #unsafe = new WeakMap<Link, Map<number, string>>();
-  /** `Spool.overflowed` when the spool was last seen below `STUCK_SHARE`. */
-  #overflowed = 0;
 
   constructor(owner: TransitOwner, account: Account) {
     this.#owner = owner;
@@ -204,20 +202,28 @@ export class Transit {
 
   #hasRoom(source: Link, m: Message): boolean {
     if ((this.#unsafe.get(source)?.size ?? 0) >= MAX_UNSAFE) return false;
-    const { settings, queue, overflowed } = this.#spool;
+    if (this.#spool.fits(m, ROOM_FOR_NOTES) && this.#sparesReserve(source, m)) return true;
+    return this.#mayEvict(source, m);
+  }
+
+  /** A spool that is full of messages which the hub does not take would refuse all other subjects too. */
+  #sparesReserve(source: Link, m: Message): boolean {
+    const { settings, queue, index } = this.#spool;
     const used = Math.max(
       queue.count / (settings.maxMsgs || Infinity),
       queue.bytes / (settings.maxBytes || Infinity),
     );
-    if (used < STUCK_SHARE) this.#overflowed = overflowed;
-    else if (settings.discard !== "old" && this.#wouldBeStuck(source, m)) return false;
-    return this.#spool.fits(m, ROOM_FOR_NOTES) || this.#mayEvict(source, m);
+    if (used < BACKLOG_SHARE || index.replacedSize(m) > 0) return true;
+    const { link, isReady } = this.#owner;
+    if (link === null || !isReady) return this.#isAtSite(source, m);
+    // The hub may yet refuse all that it has not answered, so as much room must stay free.
+    const unanswered = (used * this.#spool.unanswered) / queue.count;
+    return unanswered < 1 - used && !this.#wouldBeStuck(source, m, link);
   }
 
-  /** Whether the uplink works, but the message would stay here because its hub does not take the subject now. */
-  #wouldBeStuck(source: Link, m: Message): boolean {
-    const [spool, { link, isReady }] = [this.#spool, this.#owner];
-    if (link === null || !isReady) return false;
+  /** Whether the message would stay here, because the hub does not take its subject now. */
+  #wouldBeStuck(source: Link, m: Message, link: Link): boolean {
+    const spool = this.#spool;
     if (spool.holdsSubject(subjectOf(m))) return true;
     const subject = spool.prefix.atHub(subjectOf(m));
     const isAllowed = link.leaf?.sendFilter?.allows(subject) !== false;
@@ -228,24 +234,11 @@ export class Transit {
     return isKept || !this.#isAtSite(source, m);
   }
 
-  /** An outage or the site's own publishers have made the spool overflow, and what it holds does not leave. */
-  get #isClogged(): boolean {
-    const [spool, record] = [this.#spool, this.#record];
-    if (spool.overflowed === this.#overflowed || !spool.isCaughtUp) return false;
-    if (spool.queue.count - spool.inFlight <= STUCK_SHARE * spool.queue.count) return false;
-    const state = spool.queue.read(spool.index.oldestOrdinary(), record) && spool.stateOf(record);
-    return state === "skipped" || state === "held";
-  }
-
-  /**
-   * In an outage, a refusal would stop the site's own receivers too, so their messages replace the oldest.
-   * A clogged spool would refuse all subjects without end.
-   */
+  /** In an outage, a refusal would stop the site's own receivers too, so their messages replace the oldest. */
   #mayEvict(source: Link, m: Message): boolean {
     const { discard } = this.#spool.settings;
     if (discard !== "auto") return discard === "old";
-    const { isDurable, isReady } = this.#owner;
-    return isReady ? this.#isClogged : isDurable && this.#isAtSite(source, m);
+    return this.#owner.isDurable && !this.#owner.isReady && this.#isAtSite(source, m);
   }
 
   /** Whether anybody but this spool's hub gets the message. Another hub counts too. */

@@ -1,5 +1,5 @@
 /** Messages that a site's hub does not take must leave room in the site's spool for those that it takes. */
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { MINUTE, SECOND } from "../site.ts";
 import { run } from "../virtual-time.ts";
@@ -44,16 +44,65 @@ for (const isLocal of [false, true])
     deepEqual(waiting, isLocal ? [0, 0] : [110, 90]);
   });
 
-test("a spool that the site's own publishers keep full still passes on a machine's messages", async (t) => {
+for (const cause of ["a burst", "an outage"])
+  test(`a backlog from ${cause} that a full stream refuses stops no other subject`, async (t) => {
+    const siteRemote = 'spool { subjects: ["t.>"], max_msgs: 100 }';
+    const stream = { max_msgs: 1, discard: "new" };
+    const chain = await Chain.start(t, { site: "queue", siteRemote, stream });
+    const other = chain.at("hub").subscribe("u.>");
+    chain.publish(1);
+    await run(5 * SECOND);
+    if (cause === "an outage") chain.cut();
+    await run(SECOND);
+    chain.publish(199);
+    await run(5 * SECOND);
+    chain.wan.isOn = true;
+    await run(MINUTE);
+    chain.publish(50, ["u.a"]);
+    await run(MINUTE);
+    deepEqual([other.count, other.repeats], [50, 0]);
+    await chain.configure("UPDATE");
+    await chain.drain();
+    const { count, repeats } = await chain.stored();
+    deepEqual([count, repeats, lostIn(chain)], [200, 0, 0]);
+  });
+
+test("a spool that has overflowed in an outage evicts nothing that a full stream takes later", async (t) => {
+  const chain = await Chain.start(t, { ...SMALL, stream: { max_msgs: 1, discard: "new" } });
+  chain.at("site").subscribe("t.>");
+  const other = chain.at("hub").subscribe("u.>");
+  chain.publish(1);
+  await run(5 * SECOND);
+  chain.cut();
+  await publishSlowly(chain, 105, "t.a");
+  equal(lostIn(chain), 5);
+  chain.wan.isOn = true;
+  await run(MINUTE);
+  chain.publish(50, ["u.a"]);
+  await run(MINUTE);
+  await chain.configure("UPDATE");
+  await chain.drain();
+  deepEqual([(await chain.stored()).count, other.count, lostIn(chain)], [101, 50, 5]);
+});
+
+test("a machine's messages evict nothing that the site's own publishers have stored", async (t) => {
   const siteRemote = 'spool { subjects: ["own.>"], max_msgs: 100 }';
   const chain = await Chain.start(t, { site: "queue", siteRemote });
-  for (let i = 0; i < 150; i++) chain.at("site").publish("own.a", "nobody wants this");
+  for (let i = 0; i < 150; i++) chain.at("site").publish("own.a", `{"n":${i}}`);
+  await publishSlowly(chain, 20, "t.a");
+  const late = chain.at("hub").subscribe("own.>");
+  await chain.expectAllOnce();
+  deepEqual([late.count, lostIn(chain)], [100, 50]);
+});
+
+test("a newer value of a latest subject needs no reserve", async (t) => {
+  const siteRemote = 'spool { subjects: ["t.>", "u.>"], latest: ["u.>"], max_msgs: 100 }';
+  const chain = await Chain.start(t, { site: "queue", siteRemote, stream: null });
+  chain.publish(1, ["u.a"]);
+  await publishSlowly(chain, 95, "t.a");
+  chain.publish(1, ["u.a"]);
   await run(5 * SECOND);
-  equal(lostIn(chain), 50);
-  await publishSlowly(chain, 100, "t.a");
-  await run(MINUTE);
-  equal((await chain.stored()).count, 100);
-  ok((lostIn(chain) ?? 0) <= 60, `${lostIn(chain)} were evicted`);
+  equal(chain.spoolOf("site")?.state.replaced, 1);
 });
 
 test("a spool that a slow uplink keeps full evicts nothing", async (t) => {
