@@ -275,6 +275,9 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
     this.wake();
     const { policy } = this.wanted;
     this.#transit?.hubInterest.linkUp();
+    // The machines still have these messages, and one may have left a site below this one.
+    const { queue } = this.spool;
+    if (this.#transit !== null && !this.isDurable) queue.lastOvertaken = queue.log.lastSeq;
     const announced = this.#first?.link === link ? this.#first.inbox : null;
     this.#first = null;
     const shared = (this.#connection = new SpoolConnection(this, link, announced));
@@ -349,7 +352,7 @@ export class AttachedSpool implements Relay, SpoolView, ConnectionOwner {
   /** The link's spool may repeat its messages through another site, so the copies here may arrive second. */
   senderLeft(link: Link): void {
     const { queue } = this.spool;
-    queue.lastOfUnknownAge = Math.max(queue.lastOfUnknownAge, this.writtenBy(link));
+    queue.lastOvertaken = Math.max(queue.lastOvertaken, this.writtenBy(link));
   }
 
   /** Moves the messages of a stand-in here. The next flush of its publishers waits for the copies. */

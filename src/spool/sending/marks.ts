@@ -23,7 +23,7 @@ export function markOf(record: SpoolRecord, queue: SpoolQueue, wasSent: boolean)
   if (record.addedBytes === 0 && (earlier === OWN_ID || earlier === NO_SPOOL))
     return mayLookGenerated(record) ? OWN_ID_MARK : "";
   if (record.seq <= queue.lastOfUnknownAge) return UNKNOWN_AGE_MARK;
-  if (!wasSent && earlier === FIRST_COPY) return "";
+  if (!wasSent && earlier === FIRST_COPY && record.seq > queue.lastOvertaken) return "";
   const age = queue.ageOf(record);
   // Reading the clock may have revealed a suspend.
   if (record.seq <= queue.lastOfUnknownAge) return UNKNOWN_AGE_MARK;

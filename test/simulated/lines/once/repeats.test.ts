@@ -107,6 +107,25 @@ test("a virtual machine that is resumed twice loses no message", async (t) => {
   }
 });
 
+for (const isSiteVolatile of [false, true])
+  test(`a twice resumed machine loses nothing that waits at a site (volatile: ${isSiteVolatile})`, async (t) => {
+    const chain = await Chain.start(t, { site: "queue", isSiteVolatile });
+    chain.at("site").subscribe("t.>");
+    const snapshot = chain.copy("device");
+    for (let i = 0; i < 2; i++) {
+      await chain.restart("device", OUTAGE, snapshot);
+      await run(15 * SECOND);
+      chain.spoolOf("device")?.queue.setIdToken("0123456789");
+      chain.cut();
+      await run(SECOND);
+      chain.publish(20);
+      await run(5 * SECOND);
+      chain.lan.reset();
+      await run(15 * SECOND);
+      await chain.expectAllOnce();
+    }
+  });
+
 for (const site of ["none", "spool"] as const)
   test(`a tool may publish a generated ID again, also through a restart (site: ${site})`, async (t) => {
     const chain = await Chain.start(t, { site });
