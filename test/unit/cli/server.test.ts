@@ -31,7 +31,7 @@ const ENDS: readonly {
     name: "-v",
     args: ["-v"],
     code: 0,
-    out: /^nats-server: v2\.15\.3\nfrond-server: v\d+\.\d+\.\d+\n$/,
+    out: /^nats-server: v2\.15\.4\nfrond-server: v\d+\.\d+\.\d+\n$/,
   },
   { name: "--version", args: ["--version"], code: 0, out: /^nats-server: v2/ },
   { name: "the word version", args: ["Version"], code: 0, out: /^nats-server: v2/ },
@@ -229,7 +229,7 @@ slowTest("the first lines come in order", async (t) => {
   await server.ready();
   const expected = [
     /^\[\d+\] \[INF\] Starting nats-server$/,
-    /\[INF\] {3}Version: {2}2\.15\.3$/,
+    /\[INF\] {3}Version: {2}2\.15\.4$/,
     /\[INF\] {3}Git: {6}\[not set\]$/,
     /\[INF\] {3}Frond: {4}\d+\.\d+\.\d+$/,
     /\[INF\] {3}Name: {5}me$/,

@@ -137,10 +137,7 @@ async function run(t: TestContext, type: "full" | "cache", step: string, error: 
   try {
     const starting = offerOlder(t, type, dir, step !== "open .");
     if (STOPS.includes(step)) {
-      await assert.rejects(
-        starting,
-        step === "stat ." ? /accessible directory/ : new RegExp(error.message),
-      );
+      await assert.rejects(starting, new RegExp(error.message));
       return steps;
     }
     const { server, log } = await starting;
