@@ -184,10 +184,11 @@ export class Sender {
     return this.#copy(slab, at, out.body, out.bodyStart, out.bodyEnd);
   }
 
-  #viewBody({ body }: Outbound): void {
-    if (body !== this.#bodySource.bytes && body.length > SMALL_ARRAY) {
-      this.#bodySource = new Slab(body);
-    }
+  /** Without a body, the header takes its view. It would otherwise take turns with the reply subject in the other one. */
+  #viewBody(out: Outbound): void {
+    const source = out.bodyEnd > out.bodyStart ? out.body : out.header;
+    if (source !== this.#bodySource.bytes && source.length > SMALL_ARRAY)
+      this.#bodySource = new Slab(source);
   }
 
   #copy(to: Slab, at: number, from: Uint8Array, start: number, end: number): number {
