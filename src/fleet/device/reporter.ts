@@ -4,7 +4,10 @@ import { MAX_STATUS_BYTES, type Status } from "../contract/status.ts";
 import type { State } from "./records.ts";
 
 const HOUR: Millis = 3_600_000;
-/** No 24 hours cost more than the sum of these two, which stays below 30 KB. */
+/**
+ * Within the budget, no 24 hours cost more than the sum of these two. A status's history, which the spool keeps
+ * short, does not count: the hourly statuses would then cost more than the refill, and leave nothing for a change.
+ */
 const BURST_BYTES = 7000;
 const BYTES_PER_DAY = 22_000;
 /** A flapping link leaves this much of the burst for a change. */
@@ -115,8 +118,7 @@ export class Reporter {
     const isImportant =
       isAlarm || (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
     if (!isImportant && !isLost && !this.#isLinkNew && !needsTime) return;
-    const text = this.#textOf(status, -1);
-    const size = utf8Bytes(text + this.#owner.name.repeat(3)).length;
+    const size = utf8Bytes(JSON.stringify(status) + this.#owner.name.repeat(3)).length;
     const debt = this.debt(now) + size + OVERHEAD_BYTES;
     const isOverdrawn = debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES);
     if (isOverdrawn && !isAlarm) return;
@@ -131,7 +133,7 @@ export class Reporter {
     // An alarm must not delay the hourly statuses after it.
     this.#debt = isOverdrawn ? this.debt(now) : debt;
     [this.#sentAt, this.#sent, this.#isLinkNew] = [now, status, false];
-    this.#awaitsReceipt = this.#owner.send(text, this.#awaitsReceipt);
+    this.#awaitsReceipt = this.#owner.send(this.#textOf(status, -1), this.#awaitsReceipt);
   }
 
   /** Whether the hub has yet to learn of a loss or problem. More lost readings are news once for each link. */

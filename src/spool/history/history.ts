@@ -27,7 +27,7 @@ const MAX_ENTRIES = 40;
 const MAX_RUNS = 24;
 const MAX_PAUSES = 12;
 const MIN_PAUSE: Millis = 1000;
-/** A status that nobody has asked for must fit the budget of a metered line. */
+/** A status that nobody has asked for must stay small, because a line may be metered. */
 const ROUTINE = { runs: 2, entries: 6 };
 /** A loss that does not continue the previous one starts a new entry after a pause of this length. */
 const LOSS_PAUSE: Millis = 10_000;
