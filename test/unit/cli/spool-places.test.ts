@@ -1,5 +1,5 @@
 /** `frond spool` says why it finds no spool directory. */
-import { throws } from "node:assert/strict";
+import { deepEqual, throws } from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -25,4 +25,19 @@ test("the error tells a relative store_dir from a server that has not run", () =
   mkdirSync(join(dir, "own-data/spool"), { recursive: true });
   throws(find("own-data"), /you can also name .*own-data.spool$/);
   throws(find(config), /cannot read the spool directory: ENOTDIR/);
+});
+
+test("a site's uplink whose spool has never opened does not hide the other spools", () => {
+  const dir = directory();
+  const [config, own] = [join(dir, "server.conf"), join(dir, "own")];
+  writeFileSync(
+    config,
+    `store_dir: ${JSON.stringify(dir)}, leafnodes { port: 7422, remotes: [
+       { url: "nats://127.0.0.1:1", spool { subjects: ["a"], dir: ${JSON.stringify(own)} } }
+       { url: "nats://127.0.0.1:2" }
+     ] }`,
+  );
+  throws(() => findSpools(undefined, { config }), /no spool directory .*own;/);
+  mkdirSync(own);
+  deepEqual(findSpools(undefined, { config }), { spools: [], unreadable: [] });
 });

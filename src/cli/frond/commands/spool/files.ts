@@ -4,6 +4,7 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../../core/index.ts";
 import { loadServerConfig } from "../../../../platform/files/image-paths.ts";
+import { querySystem } from "../../../../platform/system-query.ts";
 import { wantedSpools } from "../../../../runtime/spool/wanted.ts";
 import {
   type FolderEntry,
@@ -192,6 +193,10 @@ function checkExists(directory: string, advice: string): void {
   }
 }
 
+/** Any other failure is left to `checkExists`, which reports it. */
+const isMissing = (path: string): boolean =>
+  querySystem(() => statSync(path, { throwIfNoEntry: false }) === undefined, false);
+
 /** The paths are as the configuration gives them, and may be relative. */
 function configured(file: string | undefined): string[] {
   if (file === undefined) return ["spool"];
@@ -199,7 +204,10 @@ function configured(file: string | undefined): string[] {
   const { remotes, port } = options.leafnodes;
   const sites = new Set(port === 0 ? [] : remotes.map(({ account }) => account));
   const spools = wantedSpools(options, remotes, undefined, sites);
-  const directories = spools.flatMap(({ directory }) => directory || []);
+  const onDisk = spools.filter(({ directory }) => directory !== "");
+  // An uplink without a `spool` block gets its directory only when a machine with a spool connects.
+  const used = onDisk.filter(({ owner, directory }) => !owner.implicit || !isMissing(directory));
+  const directories = (used.length > 0 ? used : onDisk).map(({ directory }) => directory);
   if (directories.length > 0) return [...new Set(directories)];
   throw new CliError(`${file} has no spool with store: file; /linkz shows spools in memory`);
 }
