@@ -105,6 +105,18 @@ for (const kind of [frondServer, natsServer])
     },
   );
 
+test("an office without the key store can push a file that has a mirror", async (t) => {
+  const site = await Site.create(t);
+  await site.startHub();
+  site.run("frond fleet issue acme pump-1");
+  site.edit("acme/device.conf", PLAIN, MIRROR);
+  rmSync(join(site.dir, ".data"), { recursive: true });
+  const { code, text } = site.shell("frond fleet push acme '*' --no-wait");
+  equal(code, 0, text);
+  match(text, /cannot check the permissions for mirrors and sources/);
+  match(text, /Sent the serial 1 to 1 device/);
+});
+
 test("keys edit keeps what a device needs, and the stream drops an MQTT 5 sensor's retry", async (t) => {
   const site = await Site.create(t);
   const edit = "frond auth account keys edit acme device --operator acme";

@@ -1,19 +1,34 @@
 /** Refuses a device's configuration whose mirror would stay empty, because the login cannot serve it. */
-import { printable } from "../../../core/index.ts";
+import { messageOf, printable } from "../../../core/index.ts";
 import { unservedMirrors } from "../../../server/fleet/mirror-rights.ts";
 import type { DeviceConfig } from "../device-config.ts";
 import { SetupError } from "../errors.ts";
 import type { FleetFolder } from "../folder.ts";
-import type { FleetAccount } from "../office.ts";
+import type { FleetAccount, Office } from "../office.ts";
 
-/** The account is read only if a device has a mirror or source, because `push` needs no key store otherwise. */
+type DeviceRole = Pick<FleetAccount, "deviceMay">;
+
+/** `push` needs no key store. Without one, the device still reports a mirror that fails. */
+export function roleIfKnown(
+  { accountOf, warn }: Pick<Office, "accountOf" | "warn">,
+  folder: FleetFolder,
+): DeviceRole {
+  try {
+    return accountOf(folder);
+  } catch (error) {
+    warn(printable(`cannot check the permissions for mirrors and sources: ${messageOf(error)}`));
+    return { deviceMay: () => true };
+  }
+}
+
+/** The account is read only if a device has a mirror or source. */
 export function checkMirrors(
   { record }: FleetFolder,
   config: DeviceConfig,
   devices: readonly string[],
-  accountOf: () => FleetAccount,
+  accountOf: () => DeviceRole,
 ): void {
-  let account: FleetAccount | undefined;
+  let account: DeviceRole | undefined;
   for (const { config: group, has } of config.chosenGroups)
     for (const name of devices.filter(has)) {
       const { options, remote } = group.managed;
