@@ -248,7 +248,13 @@ export function record<const M extends Members>(name: string, members: M): JsonR
     return values as RecordOf<M>;
   };
   // Copies of one template share a hidden class, so reading a config's members stays fast.
-  const template = Object.fromEntries(table.map(({ member }) => [member, undefined]));
+  // The template holds only primitive zero values, because `read` mutates objects.
+  const template = Object.fromEntries(
+    table.map(({ member, type }) => {
+      const zero = type.zero();
+      return [member, typeof zero === "object" ? undefined : zero];
+    }),
+  );
   return {
     name,
     members,

@@ -11,6 +11,7 @@ import {
   nullable,
   readParsed,
   readStruct,
+  record,
   string,
   struct,
   uint8,
@@ -166,4 +167,16 @@ test("an integer is accepted up to its limit, although the next one rounds to th
   assert.ok(!isRead("9223372036854775808") && !isRead("-9223372036854775809"));
   assert.ok(isRead("0", uint8) && isRead("255", uint8));
   assert.ok(!isRead("256", uint8) && !isRead("-0", uint8) && !isRead("1.0", uint8));
+});
+
+test("absent and null members of a record are zero, and records share no list or inner record", () => {
+  const inner = record("I", { name: string });
+  const type = record("R", { count: int64, flag: nullable(bool), list: listOf(string), inner });
+  const zero = { count: 0, flag: false, list: [], inner: { name: "" } };
+  const full = { count: 7, flag: true, list: ["a"], inner: { name: "b" } };
+  assert.deepEqual(readStruct(JSON.stringify(full), type), { ok: true, value: full });
+  for (const text of ["{}", "null", '{"count":null,"flag":null,"list":null,"inner":null}'])
+    assert.deepEqual(readStruct(text, type), { ok: true, value: zero }, text);
+  assert.notEqual(type.zero().list, type.zero().list);
+  assert.notEqual(type.zero().inner, type.zero().inner);
 });
