@@ -60,7 +60,10 @@ async function oneLostRoute(t: TestContext): Promise<void> {
   const [first, , last] = fleet.members;
   ok(front && first && last);
   const [, , toLast, toFront] = await proxyRoutes(t, front);
+  // At this front, the device would lose its consumer whenever the cluster has placed it on the last member.
+  await front.stop();
   await fleet.addDevices("pump-1");
+  await front.start();
   const watch = await Watch.start(fleet, first);
   const proxies = [toLast, toFront];
   for (const proxy of proxies) {
