@@ -10,10 +10,12 @@ const HOUR: Millis = 3_600_000;
  */
 const BURST_BYTES = 7000;
 const BYTES_PER_DAY = 22_000;
-/** A flapping link leaves this much of the burst for a change. */
+/** A flapping link leaves this much of the burst for a change, and a status with problems at most this much for their ends. */
 const RESERVE_BYTES = 2500;
 /** This many statuses a day may ignore the budget and the pause, if each is the first with a loss or problem. */
 const MAX_ALARMS = 4;
+/** After an alarm beyond the budget, this many statuses may ignore the budget too, if each ends a problem. */
+const MAX_FREE_ENDS = 2;
 /** The hub's receipt, the control lines, and the headers of TLS, TCP and IP. */
 const OVERHEAD_BYTES = 520;
 /** Each change and each retry doubles the pause before the next, until an hour passes without one. */
@@ -51,6 +53,7 @@ export class Reporter {
   #isRequested = false;
   #pause = MIN_PAUSE;
   #hasNewHistory = false;
+  #freeEnds = 0;
   /** The hub's time minus the device's date, and the `CLOCK_PAUSES` that are left for that difference. */
   #clockLead: Millis = 0;
   #clockPauses: Millis[] = [];
@@ -119,11 +122,17 @@ export class Reporter {
       isAlarm || (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
     if (!isImportant && !isLost && !this.#isLinkNew && !needsTime) return;
     const size = utf8Bytes(JSON.stringify(status) + this.#owner.name.repeat(3)).length;
-    const debt = this.debt(now) + size + OVERHEAD_BYTES;
-    const isOverdrawn = debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES);
-    if (isOverdrawn && !isAlarm) return;
+    const [cost, problems] = [size + OVERHEAD_BYTES, status.problems?.length ?? 0];
+    const debt = this.debt(now) + cost;
+    const reserve = Math.min(RESERVE_BYTES, isImportant ? problems * cost : Infinity);
+    const isOverdrawn = debt > BURST_BYTES - reserve;
+    if (isOverdrawn && isAlarm) this.#freeEnds = Math.min(problems, MAX_FREE_ENDS);
+    else if (isOverdrawn) {
+      if (this.#freeEnds === 0 || problems >= (this.#sent?.problems?.length ?? 0)) return;
+      this.#freeEnds--;
+    }
     const { state } = this.#owner;
-    if (isOverdrawn || (isAlarm && !mayRepeat && !this.#isLinkNew))
+    if (isAlarm && (isOverdrawn || (!mayRepeat && !this.#isLinkNew)))
       state.alarms = [...state.alarms, state.receipt_at].slice(-MAX_ALARMS);
     this.#hasNewHistory = false;
     if (needsTime) this.#clockPauses.shift();

@@ -55,3 +55,24 @@ for (const entries of [0, 6])
     equal(count, (30 * DAY) / HOUR + 1, "one status an hour");
     ok(sent.every((one) => one.history === history));
   });
+
+for (let debt = 0; debt <= 7000; debt += 1000)
+  test(`with ${debt} bytes of its budget used, a device that reports problems also reports their ends`, () => {
+    const clock = { code: "wrong_clock", text: "has a clock that is 9s ahead: it needs NTP" };
+    const sent: Status[] = [];
+    let [status, now] = [HEALTHY, 0];
+    const owner = {
+      name: "pump-1",
+      state: emptyState(),
+      status: () => status,
+      history: () => "",
+      send: (text: string) => sent.push(JSON.parse(text) as Status) > 0,
+    };
+    const reporter = new Reporter(owner, now, debt, 0);
+    for (const problems of [[...(FULL.problems ?? []), clock], [clock], []]) {
+      status = { ...HEALTHY, problems };
+      reporter.check((now += MINUTE));
+      reporter.stored();
+      equal(sent.at(-1)?.problems?.length, problems.length);
+    }
+  });
