@@ -44,7 +44,7 @@ func (d *device) status(l *link) {
 	if l.toldOfBacklog = d.confirmed < d.made; l.toldOfBacklog {
 		backlog = fmt.Sprintf(`"msgs":%d,"bytes":%d,"oldest_age":%.0f`, d.made-d.confirmed, 100*(d.made-d.confirmed), (now()-d.oldestAt)/1000)
 	}
-	l.publish("fleet.status."+d.name, "", "", fmt.Sprintf(`{"version":1,"frond":"0.11.0","uptime":%.0f,"unclean_stops":0,"backlog":{%s},"discards":{},"store":{"id":"%s"},"last_error":"connection lost","last_error_age":5,"hub_url":"tls://localhost:%d"}`, time.Since(began).Seconds(), backlog, d.spoolID, job.Port))
+	l.publish("fleet.status."+d.name, "", "Frond-Id: "+token(4), fmt.Sprintf(`{"version":1,"frond":"0.11.0","uptime":%.0f,"unclean_stops":0,"backlog":{%s},"discards":{},"store":{"id":"%s"},"last_error":"connection lost","last_error_age":5,"hub_url":"tls://localhost:%d"}`, time.Since(began).Seconds(), backlog, d.spoolID, job.Port))
 	l.statusAt, l.awaitsReceipt = now(), true
 	count("statuses", 1)
 }

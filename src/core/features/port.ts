@@ -169,15 +169,16 @@ export class FeaturePort extends FeatureRunner {
    * messages and ignores the JetStream domain border. The caller checks the link's permissions, and
    * asks again on the next link if it still needs to.
    */
-  askPeer(link: Link, subject: string, reply: string, body: string): void {
-    const payload = utf8ToLatin1(body);
+  askPeer(link: Link, subject: string, reply: string, body: string, header = ""): void {
+    const payload = header + utf8ToLatin1(body);
     const names = utf8ToLatin1(reply === "" ? subject : `${subject} ${reply}`);
     const paced = link.leaf?.solicited === true ? link.paced : null;
     if (paced?.controlBox(link, this.engine.output.pool) === link.out) {
       paced.relays(link, false);
       paced.controlMsgs++;
     }
-    send(this.engine, link, `LMSG ${names} ${payload.length}\r\n${payload}\r\n`);
+    const start = header === "" ? `LMSG ${names}` : `HMSG ${names} ${header.length}`;
+    send(this.engine, link, `${start} ${payload.length}\r\n${payload}\r\n`);
     this.requestFlush();
   }
 

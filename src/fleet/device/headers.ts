@@ -14,6 +14,8 @@ import {
 export const SEQUENCE_HEADER = "Frond-Sequence";
 /** Names the store of a device whose subscribers got a command before the hub did. */
 export const DELIVERED_HEADER = "Frond-Delivered";
+/** Identifies a status. Its receipt repeats the header. */
+export const STATUS_HEADER = "Frond-Id";
 const [MAX_ERROR, MAX_ERROR_CODE] = [512, 32];
 
 export interface Content {

@@ -34,7 +34,14 @@ import { answerInbox } from "./answers.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
 import type { ConsumerHealth, OutageGrace } from "./full-queue/outage-grace.ts";
-import { type Content, contentOf, DELIVERED_HEADER, receiptId, termsOf } from "./headers.ts";
+import {
+  type Content,
+  contentOf,
+  DELIVERED_HEADER,
+  receiptId,
+  STATUS_HEADER,
+  termsOf,
+} from "./headers.ts";
 import type { DeviceHost } from "./host.ts";
 import { consumerInterest, missingPermissions, ReceiptOutlook } from "./link-checks.ts";
 import { noteReceipt } from "./other-stores.ts";
@@ -52,6 +59,7 @@ const ARRIVAL_DELAY: Millis = 2 * ACK_WAIT;
 const HUB_DELAY: Millis = 50;
 const MIN_ANSWER_TIME: Millis = 5000;
 const TOKEN_LENGTH = 6;
+const STATUS_ID_LENGTH = 4;
 /** The positions in the list of taken subjects. The subjects of commands come last. */
 const [DELIVERIES, INBOX, COMMANDS] = [0, 1, 3];
 /** A larger answer than this server's `max_payload` would close the link. */
@@ -112,8 +120,6 @@ export class HubLink implements Intake {
   #isListening = false;
   #hasInbox = false;
   #hasInfo = false;
-  /** Of the smallest status since the last receipt, or 0. */
-  #statusSize = 0;
   #isStopping = false;
   /** The link's counters at the last check, and since when its input has not been readable. */
   #input = { wire: 0, decodedAt: 0, checkedAt: 0 };
@@ -293,12 +299,13 @@ export class HubLink implements Intake {
   sendStatus(text: string, wantsAck: boolean): boolean {
     const { name } = this.#host;
     const reply = wantsAck && this.#hasInbox ? inboxPrefix(name) + STORED : "";
-    const fitted = this.#owner.sizes.forStatus(this.#receipts.padded(text));
-    const size = utf8ToLatin1(fitted).length;
-    this.#receipts.sent(size);
-    this.#statusSize = Math.min(this.#statusSize || size, size);
+    const id = this.#host.newToken(STATUS_ID_LENGTH);
+    const header = appendHeader("", STATUS_HEADER, id);
+    const fitted = this.#owner.sizes.forStatus(text, header.length);
+    const size = header.length + utf8ToLatin1(fitted).length;
+    this.#receipts.sent(id, size);
     this.#owner.sizes.sent(size);
-    const isAllowed = this.#send(statusSubject(name), reply, fitted);
+    const isAllowed = this.#send(statusSubject(name), reply, fitted, header);
     if (!isAllowed) this.#outlook.refused();
     return isAllowed;
   }
@@ -363,10 +370,12 @@ export class HubLink implements Intake {
     const stored = Date.parse(getHeader(header, "Nats-Time-Stamp") ?? "");
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       this.lastReceipt = receiptId(header);
-      owner.statusStored();
-      owner.sizes.passed(this.#statusSize);
-      this.#statusSize = 0;
-      const measured = this.#receipts.received(stored, Number(getHeader(header, "Nats-Msg-Size")));
+      const status = this.#receipts.answered(getHeader(header, STATUS_HEADER));
+      if (status !== null) {
+        owner.statusStored();
+        owner.sizes.passed(status.size);
+      }
+      const measured = status && this.#receipts.hubTime(status, stored);
       const other = noteReceipt(owner.queue.state, header, stored, this.#receipts.unanswered);
       if (measured !== null) owner.hubTimeMeasured(measured);
       if (other !== null) owner.otherStoreSeen(other);
@@ -431,10 +440,10 @@ export class HubLink implements Intake {
     this.#host.port.sendInterest(this.link);
   }
 
-  #send(subject: string, reply: string, body: string): boolean {
+  #send(subject: string, reply: string, body: string, header = ""): boolean {
     const isAllowed = this.#leaf.sendFilter?.allows(utf8ToLatin1(subject)) !== false;
     if (isAllowed && this.link.state === "active")
-      this.#host.port.askPeer(this.link, subject, reply, body);
+      this.#host.port.askPeer(this.link, subject, reply, body, header);
     return isAllowed;
   }
 

@@ -1,5 +1,5 @@
 /** Estimates the hub's present time from the receipt of a status, on one link. */
-import { type Millis, utf8Bytes } from "../../core/index.ts";
+import type { Millis } from "../../core/index.ts";
 import type { DeviceClocks } from "./hub-clock.ts";
 
 /** A status without a receipt counts as lost after this time. */
@@ -12,9 +12,16 @@ export interface HubTime {
   readonly roundTrip: Millis;
 }
 
+interface SentStatus {
+  readonly id: string;
+  readonly size: number;
+  readonly at: Millis;
+  readonly date: number;
+}
+
 export class ReceiptTimer {
   readonly #clocks: DeviceClocks;
-  #unanswered: { readonly at: Millis; readonly date: number; readonly size: number }[] = [];
+  #unanswered: SentStatus[] = [];
 
   constructor(clocks: DeviceClocks) {
     this.#clocks = clocks;
@@ -24,33 +31,23 @@ export class ReceiptTimer {
     return this.#unanswered.length;
   }
 
-  /** A receipt tells only the size of its status, so spaces give each unanswered status another size. */
-  padded(text: string): string {
-    const sizes = new Set(this.#unanswered.map(({ size }) => size));
-    const { length } = utf8Bytes(text);
-    let spaces = 0;
-    while (sizes.has(length + spaces)) spaces++;
-    return text + " ".repeat(spaces);
-  }
-
-  sent(size: number): void {
+  sent(id: string, size: number): void {
     const at = this.#clocks.now();
     this.#unanswered = this.#unanswered.filter((one) => at - one.at < LOST_AFTER);
-    this.#unanswered.push({ at, date: this.#clocks.date(), size });
+    this.#unanswered.push({ id, size, at, date: this.#clocks.date() });
   }
 
-  /** If several statuses could have this receipt, the newest gives the estimate, and the oldest its bound. */
-  received(storedAt: number, size: number): HubTime | null {
-    const matching = this.#unanswered.filter((one) => one.size === size);
-    const candidates = matching.length > 0 ? matching : this.#unanswered;
-    const [newest, oldest] = [candidates.at(-1), candidates[0]];
-    if (newest === undefined || oldest === undefined) return null;
+  /** Null if the receipt is for a status of another link or run, which a stalled cluster can answer late. */
+  answered(id: string | undefined): SentStatus | null {
+    const index = this.#unanswered.findIndex((one) => one.id === id);
     // The stream answers in order, so the earlier statuses are lost.
-    this.#unanswered.splice(0, this.#unanswered.indexOf(oldest) + 1);
-    const now = this.#clocks.now();
-    const roundTrip = now - oldest.at;
+    return this.#unanswered.splice(0, index + 1).at(-1) ?? null;
+  }
+
+  hubTime(status: SentStatus, storedAt: number): HubTime | null {
+    const roundTrip = this.#clocks.now() - status.at;
     // The receipt may have waited in the socket while the machine was suspended.
-    if (Math.abs(this.#clocks.date() - oldest.date - roundTrip) >= MIN_JUMP) return null;
-    return { time: storedAt + (now - newest.at) / 2, roundTrip };
+    if (Math.abs(this.#clocks.date() - status.date - roundTrip) >= MIN_JUMP) return null;
+    return { time: storedAt + roundTrip / 2, roundTrip };
   }
 }

@@ -16,12 +16,12 @@ const RESERVE_BYTES = 2500;
 const MAX_ALARMS = 4;
 /** After an alarm beyond the budget, this many statuses may ignore the budget too, if each ends a problem. */
 const MAX_FREE_ENDS = 2;
-/** The hub's receipt, the control lines, and the headers of TLS, TCP and IP. */
-const OVERHEAD_BYTES = 520;
+/** The hub's receipt, the control lines, and the headers of NATS, TLS, TCP and IP. */
+const OVERHEAD_BYTES = 570;
 /** Each change and each retry doubles the pause before the next, until an hour passes without one. */
 const MIN_PAUSE: Millis = 1000;
-/** Room for the blanks that tell statuses apart. */
-const MAX_PADDING = 64;
+/** The stream's limit includes the header of a status. */
+const HEADER_ROOM = 64;
 const RECEIPT_TIMEOUT: Millis = 30_000;
 /** Messages that are younger than this, in seconds, are on their way and are no backlog. */
 const BACKLOG_AGE = 10;
@@ -163,7 +163,7 @@ export class Reporter {
     const textOf = (isFull: boolean): string =>
       JSON.stringify({ ...status, history: this.#owner.history(asked, isFull) || undefined });
     const text = textOf(asked >= 0);
-    return utf8Bytes(text).length < MAX_STATUS_BYTES - MAX_PADDING ? text : textOf(false);
+    return utf8Bytes(text).length < MAX_STATUS_BYTES - HEADER_ROOM ? text : textOf(false);
   }
 }
 

@@ -62,8 +62,8 @@ export class SizeLimit {
   }
 
   /** Returns the text to send. */
-  forStatus(text: string): string {
-    const fits = (one: string): boolean => utf8Bytes(one).length <= this.#likely;
+  forStatus(text: string, headerSize: number): string {
+    const fits = (one: string): boolean => headerSize + utf8Bytes(one).length <= this.#likely;
     const read = fits(text) ? null : json.readStruct(text, STATUS);
     if (read?.ok !== true) return text;
     let status: object = read.value;

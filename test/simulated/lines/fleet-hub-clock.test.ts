@@ -57,3 +57,39 @@ test("a lasting difference costs a few statuses, and delays no hourly one", asyn
   ok(times.length >= 9 && times.length <= 12, `${times.length} statuses`);
   ok(times.every((at, i) => at - (times[i - 1] ?? at) < HOUR + MINUTE));
 });
+
+for (const [what, interrupt] of [
+  ["link", (site: FleetSite) => site.line.reset()],
+  ["run", (site: FleetSite) => site.stopDevice().then(() => site.wake())],
+] as const)
+  test(`a late receipt for a status of an earlier ${what} moves no reading's time`, async (t) => {
+    const site = await FleetSite.start(t, { ...MOBILE, remote });
+    // The stream's receipts wait here, as they do in a cluster that has stalled.
+    const republish = { src: "fleet.status.*", dest: "held", headers_only: true };
+    await site.editStream("FLEET_STATUS", { republish });
+    const held: (() => void)[] = [];
+    site.office.subscribe("held", ({ headers }) =>
+      held.push(() =>
+        site.office.publish(`_INBOX.pump.fleet.${7 * DAY}`, "", {
+          headers: Object.fromEntries(headers),
+        }),
+      ),
+    );
+    await site.wake();
+    await run(20 * SECOND);
+    const earlier = held.length;
+    await interrupt(site);
+    await site.until("the next status", () => held.length > earlier, MINUTE);
+    for (const release of held) release();
+    await run(SECOND);
+    const errors: number[] = [];
+    site.office.subscribe("telemetry.>", (m) => {
+      const { time, value } = m.json<{ time: string; value: number }>();
+      errors.push(Math.abs(Date.parse(time) - value));
+    });
+    const { engine, platform } = site.hub;
+    site.program.publish("telemetry.pump.a", String(engine.world.date(platform.clock.now())));
+    await run(10 * SECOND);
+    ok(errors.length === 1 && errors.every((error) => error < 10), errors.join());
+    deepEqual(site.problems, []);
+  });
