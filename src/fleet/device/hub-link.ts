@@ -371,14 +371,13 @@ export class HubLink implements Intake {
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       this.lastReceipt = receiptId(header);
       const status = this.#receipts.answered(getHeader(header, STATUS_HEADER));
-      if (status !== null) {
-        owner.statusStored();
-        owner.sizes.passed(status.size);
-      }
-      const measured = status && this.#receipts.hubTime(status, stored);
       const other = noteReceipt(owner.queue.state, header, stored, this.#receipts.unanswered);
-      if (measured !== null) owner.hubTimeMeasured(measured);
       if (other !== null) owner.otherStoreSeen(other);
+      if (status === null) return;
+      owner.statusStored();
+      owner.sizes.passed(status.size);
+      const measured = this.#receipts.hubTime(status, stored);
+      if (measured !== null) owner.hubTimeMeasured(measured);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }

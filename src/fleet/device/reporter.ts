@@ -4,12 +4,11 @@ import { MAX_STATUS_BYTES, type Status } from "../contract/status.ts";
 import type { State } from "./records.ts";
 
 const HOUR: Millis = 3_600_000;
-/**
- * Within the budget, no 24 hours cost more than the sum of these two. A status's history, which the spool keeps
- * short, does not count: the hourly statuses would then cost more than the refill, and leave nothing for a change.
- */
+/** The budget, and its refill. A status's history, which the spool keeps short, does not count. */
 const BURST_BYTES = 7000;
 const BYTES_PER_DAY = 22_000;
+/** The hourly status costs at most this much of the budget. That is below an hour's refill, so the budget recovers. */
+const MAX_HOURLY_COST = 870;
 /** A flapping link leaves this much of the burst for a change, and a status with problems at most this much for their ends. */
 const RESERVE_BYTES = 2500;
 /** This many statuses a day may ignore the budget and the pause, if each is the first with a loss or problem. */
@@ -118,17 +117,18 @@ export class Reporter {
     const hasChanged =
       this.#hasNewHistory || (this.#sent === null ? hasNews(status) : differs(this.#sent, status));
     const isLost = this.#awaitsReceipt && mayRepeat && silence >= RECEIPT_TIMEOUT;
-    const isImportant =
-      isAlarm || (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
+    const isHourly = silence >= HOUR;
+    const isImportant = isAlarm || (hasChanged && (mayRepeat || this.#sent === null)) || isHourly;
     if (!isImportant && !isLost && !this.#isLinkNew && !needsTime) return;
     const size = utf8Bytes(JSON.stringify(status) + this.#owner.name.repeat(3)).length;
     const [cost, problems] = [size + OVERHEAD_BYTES, status.problems?.length ?? 0];
-    const debt = this.debt(now) + cost;
-    const reserve = Math.min(RESERVE_BYTES, isImportant ? problems * cost : Infinity);
+    const debt = this.debt(now) + (isHourly ? Math.min(cost, MAX_HOURLY_COST) : cost);
+    const isEnd = problems < (this.#sent?.problems?.length ?? 0);
+    const reserve = isEnd ? 0 : Math.min(RESERVE_BYTES, isImportant ? problems * cost : Infinity);
     const isOverdrawn = debt > BURST_BYTES - reserve;
     if (isOverdrawn && isAlarm) this.#freeEnds = Math.min(problems, MAX_FREE_ENDS);
-    else if (isOverdrawn) {
-      if (this.#freeEnds === 0 || problems >= (this.#sent?.problems?.length ?? 0)) return;
+    else if (isOverdrawn && !isHourly) {
+      if (this.#freeEnds === 0 || !isEnd) return;
       this.#freeEnds--;
     }
     const { state } = this.#owner;
@@ -136,11 +136,10 @@ export class Reporter {
       state.alarms = [...state.alarms, state.receipt_at].slice(-MAX_ALARMS);
     this.#hasNewHistory = false;
     if (needsTime) this.#clockPauses.shift();
-    if (silence >= HOUR) this.#pause = MIN_PAUSE;
+    if (isHourly) this.#pause = MIN_PAUSE;
     else if (!this.#isLinkNew && (isImportant || isLost))
       this.#pause = Math.min(HOUR, 2 * (isLost ? silence : this.#pause));
-    // An alarm must not delay the hourly statuses after it.
-    this.#debt = isOverdrawn ? this.debt(now) : debt;
+    this.#debt = isOverdrawn && !isHourly ? this.debt(now) : debt;
     [this.#sentAt, this.#sent, this.#isLinkNew] = [now, status, false];
     this.#awaitsReceipt = this.#owner.send(this.#textOf(status, -1), this.#awaitsReceipt);
   }

@@ -55,7 +55,7 @@ test("a status gives up members to fit a user's max_payload", async (t) => {
     link.account.limits = { ...link.account.limits, maxPayload: 130 };
   site.line.reset();
   await run(2 * HOUR);
-  ok(linesWith(site, / pump .*connection closed/i).length <= 4);
+  ok(linesWith(site, / pump .*connection closed/i).length <= 5);
   const { store, backlog } = site.statuses.at(-1)?.status ?? {};
   deepEqual([store !== undefined, backlog], [true, undefined]);
 });

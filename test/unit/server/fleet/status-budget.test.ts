@@ -1,5 +1,5 @@
 /** The hourly statuses of a healthy device leave its budget for changes. */
-import { equal, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Status } from "../../../../src/fleet/contract/status.ts";
 import { emptyState } from "../../../../src/fleet/device/records.ts";
@@ -18,6 +18,7 @@ const HEALTHY: Status = {
   last_error: "Stale Connection",
   last_error_age: 34_000,
   hub_url: "tls://hub.example.com:7422",
+  jwt_expires: 1_831_014_301,
   config: 1,
   config_hash: "0c6db26191",
 };
@@ -46,6 +47,7 @@ for (const entries of [0, 6])
     };
     run(30 * DAY + 5 * MINUTE);
     const count = sent.length;
+    ok(reporter.debt(now) < 1000, `${reporter.debt(now)} bytes of the budget are used`);
     status = FULL;
     run(MINUTE);
     equal(sent.at(-1)?.problems?.length, 1);
@@ -76,3 +78,34 @@ for (let debt = 0; debt <= 7000; debt += 1000)
       equal(sent.at(-1)?.problems?.length, problems.length);
     }
   });
+
+test("a device with lasting problems and no budget reports hourly, and then reports an end at once", () => {
+  const problems = ["spool_full", "wrong_clock", "discards"].map((code) => ({
+    code,
+    text: "x".repeat(60),
+  }));
+  const times: number[] = [];
+  let [status, now]: [Status, number] = [{ ...HEALTHY, problems }, 0];
+  const owner = {
+    name: "pump-1",
+    state: emptyState(),
+    status: () => status,
+    history: () => "",
+    send: () => times.push(now / HOUR) > 0,
+  };
+  const reporter = new Reporter(owner, now, 7000, 0);
+  for (; now < 3 * DAY; now += MINUTE) {
+    reporter.check(now);
+    reporter.stored();
+  }
+  deepEqual(
+    times,
+    Array.from({ length: 72 }, (_, hour) => hour),
+  );
+  for (const left of [2, 1, 0]) {
+    status = { ...HEALTHY, problems: problems.slice(0, left) };
+    reporter.check((now += MINUTE));
+    reporter.stored();
+    equal(times.at(-1), now / HOUR);
+  }
+});
