@@ -54,6 +54,8 @@ function realFleet(devices) {
   return {
     name,
     timeoutMs: 900_000,
+    // Two large fleets at once would saturate the generators' core, and their dials would time out.
+    usesAllCores: devices === LARGE,
     metrics: {
       // The keepalive PINGs of the other devices add a fraction of a byte.
       otherBytes: { ...cost("bytes to each other device for a reconnect", "B"), below: 1 },
