@@ -35,6 +35,19 @@ export function exactCpuSeconds(pid) {
   }
 }
 
+/** The CPU time of V8's background threads, which compile code and collect garbage. @param {number} pid */
+export function v8WorkerSeconds(pid) {
+  try {
+    const nanos = readdirSync(`/proc/${pid}/task`)
+      .map((task) => `/proc/${pid}/task/${task}`)
+      .filter((task) => readFileSync(`${task}/comm`, "latin1").includes("V8Worker"))
+      .map((task) => Number.parseInt(readFileSync(`${task}/schedstat`, "latin1")));
+    return nanos.reduce((sum, part) => sum + part, 0) / 1e9;
+  } catch {
+    return Number.NaN;
+  }
+}
+
 /** The bytes that a process has written to sockets and files. @param {number} pid */
 export const bytesWritten = (pid) => ioCounter(pid, /wchar: (\d+)/);
 
