@@ -372,12 +372,13 @@ export class HubLink implements Intake {
       this.lastReceipt = receiptId(header);
       const status = this.#receipts.answered(getHeader(header, STATUS_HEADER));
       const other = noteReceipt(owner.queue.state, header, stored, this.#receipts.unanswered);
+      const measured = status && this.#receipts.hubTime(status, stored);
+      if (measured !== null) owner.hubTimeMeasured(measured);
+      // The doubt ends at a date of this run, which the measurement may have corrected.
       if (other !== null) owner.otherStoreSeen(other);
       if (status === null) return;
       owner.statusStored();
       owner.sizes.passed(status.size);
-      const measured = this.#receipts.hubTime(status, stored);
-      if (measured !== null) owner.hubTimeMeasured(measured);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }

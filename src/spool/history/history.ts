@@ -265,8 +265,11 @@ export class History {
     const runs = [this.#origin, ...this.#runs].filter((run) => isDue(run, run.date));
     const entries = this.entries.filter((entry) => isDue(entry, entry.to));
     for (const run of runs) run.date = corrected(run.date);
-    for (const entry of entries)
-      [entry.from, entry.to] = [corrected(entry.from), corrected(entry.to)];
+    for (const entry of entries) {
+      // A period with another disk begins at a date of the hub.
+      if (entry.kind !== "unknown" || entry.first > 0) entry.from = corrected(entry.from);
+      entry.to = corrected(entry.to);
+    }
     if (runs.length + entries.length === 0) return;
     this.#lastDate = 0;
     this.#pauses = [];

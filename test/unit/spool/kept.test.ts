@@ -184,3 +184,15 @@ for (const [name, [settings, press, most]] of Object.entries(PRESSURES))
     deepEqual(kept, numbers(401 - kept.length, 400));
     equal(kept.length > 0, most > 0);
   });
+
+test("a clock's correction moves the end of a period with another disk, and not its start at the hub", () => {
+  const h = new Harness(KEEP);
+  const { history } = h.spool.queue;
+  history.begin("abcdefgh");
+  const from = h.epoch - 2 * HOUR;
+  history.doubt(from);
+  const period = () => history.entries.find(({ kind }) => kind === "unknown");
+  const to = period()?.to ?? NaN;
+  history.correct(HOUR);
+  deepEqual([period()?.from, period()?.to], [from, to + HOUR]);
+});
