@@ -374,7 +374,7 @@ export class HubLink implements Intake {
       const other = noteReceipt(owner.queue.state, header, stored, this.#receipts.unanswered);
       const measured = status && this.#receipts.hubTime(status, stored);
       if (measured !== null) owner.hubTimeMeasured(measured);
-      // The doubt ends at a date of this run, which the measurement may have corrected.
+      // The audit's record of the other store uses this run's clock, so that clock is corrected first.
       if (other !== null) owner.otherStoreSeen(other);
       if (status === null) return;
       owner.statusStored();

@@ -9,7 +9,10 @@ const BURST_BYTES = 7000;
 const BYTES_PER_DAY = 22_000;
 /** The hourly status costs at most this much of the budget. That is below an hour's refill, so the budget recovers. */
 const MAX_HOURLY_COST = 870;
-/** A flapping link leaves this much of the burst for a change, and a status with problems at most this much for their ends. */
+/**
+ * A status without news, as after a reconnect, must leave this much of the budget for later changes.
+ * A status with problems must leave enough to report their ends, up to this much.
+ */
 const RESERVE_BYTES = 2500;
 /** This many statuses a day may ignore the budget and the pause, if each is the first with a loss or problem. */
 const MAX_ALARMS = 4;
