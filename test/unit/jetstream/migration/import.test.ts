@@ -33,6 +33,28 @@ test("without the index of nats-server, tombstones and limits give the same mess
   deepEqual({ ...h.state("LOG"), last_ts: "" }, { ...RECORDED.streams.LOG.state, last_ts: "" });
 });
 
+test("a consumer without a usable state file starts where it did at its creation", () => {
+  const reader = `${STREAMS}/LOG/obs/READER`;
+  const created = RECORDED.streams.LOG.messages[40 - 2].time;
+  for (const [deliver_policy, first] of Object.entries({ all: 2, new: 40, last: 39 }))
+    for (const state of [null, Buffer.alloc(0), Buffer.alloc(20)]) {
+      const { h, start } = withFolder((files) => {
+        const meta = JSON.parse(String(files.get(`${reader}/meta.inf`)));
+        const changed = { ...meta, deliver_policy, Created: created };
+        files.set(`${reader}/meta.inf`, Buffer.from(JSON.stringify(changed)));
+        if (state === null) files.delete(`${reader}/o.dat`);
+        else files.set(`${reader}/o.dat`, state);
+      });
+      start();
+      const waiting = h.seqs("LOG").filter((seq) => seq >= first).length;
+      equal(h.api("CONSUMER.INFO.LOG.READER").num_pending, waiting, deliver_policy);
+      h.request("$JS.API.CONSUMER.MSG.NEXT.LOG.READER");
+      h.restart();
+      const { delivered, num_pending, num_ack_pending } = h.api("CONSUMER.INFO.LOG.READER");
+      deepEqual([delivered.stream_seq, num_pending, num_ack_pending], [first, waiting - 1, 1]);
+    }
+});
+
 test("a stream is imported once, even if it is deleted afterwards", () => {
   const { h, start } = withFolder();
   start();
