@@ -1,5 +1,6 @@
 /** Requests to real programs that are killed while they work, below a cluster whose members are killed too. */
 import { deepEqual, ok } from "node:assert/strict";
+import { watch } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -27,7 +28,7 @@ class Supervised {
   start(t: TestContext, command: string[], dir: string): this {
     const run = new Running(t, command, dir);
     this.runs.push(run);
-    run.child.stdout?.on("data", () => {
+    watch(run.outputFile, { signal: t.signal }, () => {
       if (run.child.killed || !this.ids("begin").some((id) => this.fatal.delete(id))) return;
       run.child.kill("SIGKILL");
       this.start(t, command, dir);

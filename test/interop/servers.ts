@@ -1,6 +1,6 @@
 /** Server processes of either kind, and the command lines of both, for tests of one against the other. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { existsSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { directory } from "../../src/testing/servers/directory.ts";
@@ -78,7 +78,8 @@ export function skipWithout(...programs: readonly Program[]): string | false {
 export class Running {
   readonly child: ChildProcess;
   readonly dir: string;
-  text = "";
+  /** A pipe would fill and stop the process while the test waits for a command with `spawnSync`. */
+  readonly outputFile = join(directory(), "output");
 
   constructor(
     t: TestContext,
@@ -87,17 +88,20 @@ export class Running {
     env: NodeJS.ProcessEnv = {},
   ) {
     const [file = "", ...args] = command;
+    const output = openSync(this.outputFile, "a");
     const child = spawn(file, args, {
       cwd,
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: ["ignore", output, output],
       env: { ...cleanEnvironment(cwd), ...env },
     });
+    closeSync(output);
     t.after(() => child.kill("SIGKILL"));
     this.child = child;
     this.dir = cwd;
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.setEncoding("utf8").on("data", (chunk: string) => (this.text += chunk));
-    }
+  }
+
+  get text(): string {
+    return readFileSync(this.outputFile, "utf8");
   }
 
   /** Resolves with the match once the output contains the pattern. */
