@@ -14,7 +14,7 @@ import { StorageError, type Completion } from "../disk.ts";
 import { Encoder } from "../encoder.ts";
 import * as frame from "../frame.ts";
 import type { LogState } from "../log-state.ts";
-import { eachRange, Removals } from "../removals.ts";
+import { eachRange, type Range, Removals } from "../removals.ts";
 import { Scanner, type ScannedFrame } from "../read/segment-scan.ts";
 import { MARK_FILE, OWNER_COLUMN, type Segment } from "../segment.ts";
 import { runSteps, type Steps } from "../steps.ts";
@@ -33,6 +33,8 @@ export interface Compacted {
   sync(done: Completion): void;
   /** Queues the removals that wait for another log. */
   recordDeferred(done: Completion): void;
+  /** Queues a REMOVE frame. */
+  recordRemoval(from: number, to: number): void;
   /** Reports and removes a record that is damaged. */
   lose(seq: number, segment: Segment): void;
 }
@@ -49,6 +51,8 @@ export class Compactor {
   #waiters: (() => void)[] | null = null;
   /** Those of them that a `Retention` may take instead. */
   readonly #offered = new Map<string, Segment>();
+  /** The records in those of them that a failing queue has dropped. */
+  readonly #undeleted = new Map<string, Range>();
   #whenStopped: (() => void) | null = null;
   #lastError = "";
 
@@ -165,6 +169,11 @@ export class Compactor {
       }
     }
     this.#drop(unused);
+    for (const { path, written, count, base, last } of unused)
+      if (written > 0 && count > 0 && base <= last) this.#undeleted.set(path, [base, last]);
+    // Their REMOVE frames may have been discarded, and the next sync may precede the deletions.
+    if (unused.length > 0)
+      for (const range of this.#undeleted.values()) this.#log.recordRemoval(...range);
     const hasChanged = unused.length > 0 || this.#log.unwritten.hasChanged;
     if (!hasChanged || this.#queue.failure?.code !== "full") return;
     const isSaved = yield* this.#log.unwritten.save();
@@ -207,6 +216,7 @@ export class Compactor {
       }
       yield (done) => disk.syncFolder(options.folder, done);
       this.#obsolete.shift();
+      this.#undeleted.delete(path);
     }
   }
 

@@ -281,6 +281,33 @@ for (const closes of [false, true]) {
   });
 }
 
+test("a sync after a full disk includes the removals of a queue's files that await deletion", (t) => {
+  const it = filled({ isQueue: true, segmentBytes: 10_000 });
+  const write = it.disk.write.bind(it.disk);
+  let refused = /./;
+  t.mock.method(it.disk, "write", (...call: Parameters<typeof write>) =>
+    refused.test(call[0]) ? call[3](new StorageError("full", "no space left")) : write(...call),
+  );
+  t.mock.method(it.disk, "remove", (_path: string, done: Completion) =>
+    done(new StorageError("full", "no space left")),
+  );
+  for (let round = 0; round < 3; round++) {
+    it.append("refused");
+    it.host.run(5000);
+    it.log.removeBelow(Infinity);
+    it.host.run(5000);
+  }
+  refused = /mark$/;
+  it.append("next");
+  it.host.run(10_000);
+  equal(
+    it.host.wait((done) => it.log.sync(done)),
+    null,
+  );
+  it.crash(() => t.mock.reset());
+  deepEqual([it.texts(), it.log.lost.count], [["next"], 0]);
+});
+
 test("a segment can be dropped while a slow write to it is in flight", () => {
   const it = filled({ isQueue: true });
   fillDisk(it);
