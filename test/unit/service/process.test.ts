@@ -1,6 +1,6 @@
 /** The service as a process: reloaded, backed up, and with a new signing key. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { decodeWhole, type WholeJwt, newKey, type KeyPair } from "../../../src/auth/index.ts";
@@ -34,7 +34,9 @@ async function served(url: string, { key }: KeyPair): Promise<WholeJwt | null> {
 slowTest("a reload that is asked for during the start waits for it", async (t) => {
   const { dir } = await init();
   const service = new TestService(t, [...frondCli.command, "service", "start", dir], dir, {});
-  service.child.stderr?.once("data", () => service.child.kill("SIGHUP"));
+  watch(service.outputFile, { signal: t.signal }).once("change", () =>
+    service.child.kill("SIGHUP"),
+  );
   await service.said(/Service is ready[^]*Reloaded the service/);
 });
 
