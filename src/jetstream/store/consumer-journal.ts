@@ -75,7 +75,8 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
       entries.push(record.bytes.subarray(record.start + 1, record.end));
     }
     const end = index.previous(this.lastSeq) || Infinity;
-    this.hasGap = snapshotSeq === 0 || this.log.lost.seqs.some((seq) => seq > snapshotSeq && seq < end);
+    this.hasGap =
+      snapshotSeq === 0 || this.log.lost.seqs.some((seq) => seq > snapshotSeq && seq < end);
     this.journalBytes = entries.reduce((sum, entry) => sum + entry.length, 0);
     return entries;
   }

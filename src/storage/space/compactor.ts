@@ -10,7 +10,7 @@
  */
 import { putBytes } from "../../core/index.ts";
 import { ByteReader, MalformedError, NO_BYTES } from "../bytes.ts";
-import { StorageError, type Completion } from "../disk.ts";
+import { type Completion, onDiskFailure, StorageError } from "../disk.ts";
 import { Encoder } from "../encoder.ts";
 import * as frame from "../frame.ts";
 import type { LogState } from "../log-state.ts";
@@ -169,8 +169,9 @@ export class Compactor {
       }
     }
     this.#drop(unused);
-    for (const { path, written, count, base, last } of unused)
-      if (written > 0 && count > 0 && base <= last) this.#undeleted.set(path, [base, last]);
+    for (const { path, count, base, last } of unused)
+      if (count > 0 && base <= last && this.#obsolete.includes(path))
+        this.#undeleted.set(path, [base, last]);
     // Their REMOVE frames may have been discarded, and the next sync may precede the deletions.
     if (unused.length > 0)
       for (const range of this.#undeleted.values()) this.#log.recordRemoval(...range);
@@ -195,9 +196,19 @@ export class Compactor {
     }
   }
 
+  /** While a disk stays read-only, no deletion succeeds, so only files that may exist are listed. */
   #discardFile(segment: Segment): void {
-    this.#queue.forget(segment);
-    this.#obsolete.push(segment.path);
+    const isBeingWritten = this.#queue.forget(segment);
+    if (isBeingWritten || segment.written > 0 || this.#mayExist(segment.path))
+      this.#obsolete.push(segment.path);
+  }
+
+  #mayExist(path: string): boolean {
+    try {
+      return this.#state.disk.size(path) >= 0;
+    } catch (error) {
+      return onDiskFailure(error, true);
+    }
   }
 
   /** Each deletion is synced, because the next file may hold the removals of this one's records. */
