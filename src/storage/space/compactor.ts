@@ -25,6 +25,8 @@ export const REWRITE_FILE = "rewrite.tmp";
 /** A segment is rewritten when it has this much garbage per live byte. */
 const MAX_GARBAGE = 1;
 const MAX_GARBAGE_WHEN_URGENT = 1 / 4;
+/** On a disk that cannot even tell whether a file exists, only the first failed writes can have created one. */
+const MAX_DOUBTFUL_FILES = 64;
 
 /** What the compactor needs from its log. */
 export interface Compacted {
@@ -190,24 +192,25 @@ export class Compactor {
     this.#checkRunning();
     for (const segment of unused) {
       segments.splice(segments.indexOf(segment), 1);
-      this.#discardFile(segment);
-      if (this.#queue.failure === null) this.#offered.set(segment.path, segment);
+      const hasFile = this.#discardFile(segment);
+      if (hasFile && this.#queue.failure === null) this.#offered.set(segment.path, segment);
       else this.#state.retention?.destroyed(segment.last);
     }
   }
 
-  /** While a disk stays read-only, no deletion succeeds, so only files that may exist are listed. */
-  #discardFile(segment: Segment): void {
+  /** Returns whether the file may exist. Others are not listed, because a failed disk would never shorten the list. */
+  #discardFile(segment: Segment): boolean {
     const isBeingWritten = this.#queue.forget(segment);
-    if (isBeingWritten || segment.written > 0 || this.#mayExist(segment.path))
-      this.#obsolete.push(segment.path);
+    const hasFile = isBeingWritten || segment.written > 0 || this.#mayExist(segment.path);
+    if (hasFile) this.#obsolete.push(segment.path);
+    return hasFile;
   }
 
   #mayExist(path: string): boolean {
     try {
       return this.#state.disk.size(path) >= 0;
     } catch (error) {
-      return onDiskFailure(error, true);
+      return onDiskFailure(error, this.#obsolete.length < MAX_DOUBTFUL_FILES);
     }
   }
 

@@ -210,23 +210,26 @@ for (const fault of ["isReadOnly", "failsSyncs"] as const) {
   });
 }
 
-test("a queue on a read-only disk does not collect the names of files that never existed", (t) => {
-  const it = filled({ isQueue: true });
-  const files = it.segments();
-  it.disk.isReadOnly = true;
-  for (let round = 0; round < 100; round++) {
-    it.append("delivered from memory");
-    it.log.removeBelow(Infinity);
-    it.host.run(2000);
-  }
-  const { mock } = t.mock.method(it.disk, "remove");
-  it.disk.isReadOnly = false;
-  it.host.run(10_000);
-  deepEqual(
-    mock.calls.map((call) => call.arguments[0]),
-    files,
-  );
-});
+for (const [fault, deletions] of Object.entries({ "is read-only": 1, "fails each stat too": 64 })) {
+  test(`a queue whose disk ${fault} does not collect the names of unwritten files`, (t) => {
+    const it = filled({ isQueue: true });
+    it.disk.isReadOnly = true;
+    if (deletions > 1)
+      t.mock.method(it.disk, "size", () => {
+        throw new StorageError("io", "input/output error");
+      });
+    for (let round = 0; round < 200; round++) {
+      it.append("delivered from memory");
+      it.log.removeBelow(Infinity);
+      it.host.run(2000);
+    }
+    t.mock.reset();
+    const { mock } = t.mock.method(it.disk, "remove");
+    it.disk.isReadOnly = false;
+    it.host.run(10_000);
+    deepEqual([mock.callCount(), it.segments().length, it.log.failure], [deletions, 1, null]);
+  });
+}
 
 test("a log with a torn tail opens on a read-only disk, and writes once that is possible", () => {
   const it = filled();
