@@ -25,7 +25,10 @@ export const REWRITE_FILE = "rewrite.tmp";
 /** A segment is rewritten when it has this much garbage per live byte. */
 const MAX_GARBAGE = 1;
 const MAX_GARBAGE_WHEN_URGENT = 1 / 4;
-/** On a disk that cannot even tell whether a file exists, only the first failed writes can have created one. */
+/**
+ * If `size` fails, an unwritten segment is assumed to have a file until this many files await deletion.
+ * A partly written file is likely only at the start of a failure.
+ */
 const MAX_DOUBTFUL_FILES = 64;
 
 /** What the compactor needs from its log. */
@@ -53,7 +56,7 @@ export class Compactor {
   #waiters: (() => void)[] | null = null;
   /** Those of them that a `Retention` may take instead. */
   readonly #offered = new Map<string, Segment>();
-  /** The records in those of them that a failing queue has dropped. */
+  /** The sequences in each obsolete file that a failing queue has dropped, by path. */
   readonly #undeleted = new Map<string, Range>();
   #whenStopped: (() => void) | null = null;
   #lastError = "";
@@ -198,7 +201,10 @@ export class Compactor {
     }
   }
 
-  /** Returns whether the file may exist. Others are not listed, because a failed disk would never shorten the list. */
+  /**
+   * Lists the segment's file for deletion if it may exist, and returns whether it did.
+   * On a failed disk no deletion succeeds, so listing every segment would grow the list without limit.
+   */
   #discardFile(segment: Segment): boolean {
     const isBeingWritten = this.#queue.forget(segment);
     const hasFile = isBeingWritten || segment.written > 0 || this.#mayExist(segment.path);
