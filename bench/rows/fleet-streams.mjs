@@ -112,7 +112,8 @@ async function measure(context, dir) {
   await fleet(context, server, "add", ...names);
   const addMs = performance.now() - addedAt;
   const office = await connect({ servers: server, user: "office", pass: "p" });
-  await inParallel(names, 100, async (name) => {
+  // The real device, d0, would take an earlier status for that of a replaced disk, and report it.
+  await inParallel(names.slice(1), 100, async (name) => {
     await office.request(`fleet.status.${name}`, STATUS, { timeout: 10_000 });
   });
   const httpPort = await freePort();
