@@ -16,7 +16,8 @@ import { freePort, startServer } from "./servers.mjs";
 /**
  * @typedef {import("./servers.mjs").Side} Side
  * @typedef {{ proxy: FaultProxy, publish: (subject: string, payload: Buffer) => void,
- *   arrived: (firstToken: string) => number }} Line
+ *   flush?: () => Promise<unknown>, arrived: (firstToken: string) => number }} Line
+ *   `flush` is a round trip to the leaf. A bridge needs none, because it sends the same messages either way.
  * @typedef {(line: Line) => Promise<number>} Scenario
  * @typedef {{ hasSpool?: boolean, hasStream?: boolean, delay?: number, config?: string }} Setup
  */
@@ -101,7 +102,8 @@ export function overLeafLink(leafSide, hubSide, setup, scenario) {
     const arrivals = [];
     for (const token of TOKENS)
       far.subscribe(`${token}.>`, { callback: () => void arrivals.push(token) });
-    return play({ proxy, publish: near.publish.bind(near) }, arrivals, scenario);
+    const line = { proxy, publish: near.publish.bind(near), flush: () => near.flush() };
+    return play(line, arrivals, scenario);
   });
 }
 

@@ -54,11 +54,14 @@ function burst(line, quick) {
 }
 
 /** @param {Line} line @param {() => void} meanwhile */
-async function outage({ proxy }, meanwhile) {
+async function outage({ proxy, flush }, meanwhile) {
   proxy.refuse(true);
   proxy.cut();
   await sleep(200);
+  // On busy cores, a pause alone does not ensure that the leaf has seen the cut, or the messages.
+  await flush?.();
   meanwhile();
+  await flush?.();
   await sleep(500);
   proxy.refuse(false);
 }
