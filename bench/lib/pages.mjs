@@ -182,9 +182,12 @@ export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
   name,
   cells: cells(figures),
 }));
+/** A line that compares two rows has no figure if they were recorded separately. */
+const measuredLines = lines.filter(({ frond }) => frond !== null);
+
 export const allCells = [
   ["Work", "Frond", "Peer", "Peer's figure", "Ratio", "Target"],
-  ...lines.map((line) => [
+  ...measuredLines.map((line) => [
     titled(hasAllRounds(line) ? line.label : `${line.label} (fewer rounds)`, line.label),
     withRange(line.frond, line.unit),
     line.other ? (line.label.includes("against mosquitto") ? "mosquitto" : "nats-server") : "",

@@ -168,8 +168,8 @@ const LIBRARY_TYPES = [
   "FleetManager",
 ];
 
-const SIZING_TOPICS = new Set(["full-hub", "running", "large-fleet", "fronts"]);
-const NICHE_TOPICS = new Set(["streams", "fleet"]);
+const SIZING_TOPICS = new Set(["full-hub", "running", "large-fleet"]);
+const NICHE_TOPICS = new Set(["streams", "fleet", "fronts"]);
 /** @param {(name: string) => boolean} isWanted */
 const topics = (isWanted) =>
   Object.fromEntries(
