@@ -1,4 +1,5 @@
 /** Turns a spool's counters into reports of the messages that it has lost since the last report. */
+import { type LazyMap, NO_ENTRIES, withEntry } from "../core/index.ts";
 import type { DiscardReason, SpoolDiscard } from "./types.ts";
 
 type Reason = SpoolDiscard["reason"];
@@ -7,7 +8,7 @@ export class DiscardReports {
   listener: ((discard: SpoolDiscard) => void) | null = null;
   /** The damaged messages of the spools that this one has taken over. */
   inherited = 0;
-  readonly #reported = new Map<Reason, number>();
+  #reported: LazyMap<Reason, number> = NO_ENTRIES;
   #sum = 0;
 
   /** The sum of all reports so far, for each reason. */
@@ -17,7 +18,8 @@ export class DiscardReports {
 
   /** Does not repeat the reports of `other`. */
   continueFrom(other: DiscardReports): void {
-    for (const [reason, total] of other.#reported) this.#reported.set(reason, total);
+    for (const [reason, total] of other.#reported)
+      this.#reported = withEntry(this.#reported, reason, total);
   }
 
   /** HOT PATH. */
@@ -30,7 +32,7 @@ export class DiscardReports {
     for (const [reason, total] of Object.entries({ ...discarded, damaged }) as [Reason, number][]) {
       const count = total - (this.#reported.get(reason) ?? 0);
       if (count <= 0) continue;
-      this.#reported.set(reason, total);
+      this.#reported = withEntry(this.#reported, reason, total);
       this.listener?.({ reason, count });
     }
   }

@@ -3,7 +3,7 @@
  * index is not stored. A scan builds it after a start or a reload, so it also covers messages that
  * were stored under other settings. Entries of removed messages are pruned from time to time.
  */
-import { type Latin1, utf8ToLatin1 } from "../core/index.ts";
+import { type Latin1, type LazyMap, NO_ENTRIES, utf8ToLatin1, withEntry } from "../core/index.ts";
 import { Patterns, type Subjected, subjectOf } from "./patterns.ts";
 import type { SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord, URGENT } from "./record.ts";
@@ -32,7 +32,7 @@ export class SubjectIndex {
   readonly #record = new SpoolRecord();
   #urgentSeqs: number[] = [];
   /** In order of sequence, so that pruning visits each segment once. */
-  readonly #newest = new Map<Latin1, Value>();
+  #newest: LazyMap<Latin1, Value> = NO_ENTRIES;
   /** In order of place. */
   #values: Value[] = [];
   #latestBytes = 0;
@@ -172,7 +172,7 @@ export class SubjectIndex {
     const value = keepsPlace ? (older as Value) : { place: seq, seq };
     value.seq = seq;
     if (!keepsPlace) this.#values.push(value);
-    this.#newest.set(subject, value);
+    this.#newest = withEntry(this.#newest, subject, value);
   }
 
   #prune(): void {

@@ -1,5 +1,12 @@
 /** Logs a spool's discards and refusals, once for each cause while it lasts. */
-import { formatDuration, friendlyBytes, type Millis } from "../core/index.ts";
+import {
+  formatDuration,
+  friendlyBytes,
+  type LazyMap,
+  type Millis,
+  NO_ENTRIES,
+  withEntry,
+} from "../core/index.ts";
 import { textOf } from "../storage/index.ts";
 import type { SpoolHost } from "./queue.ts";
 import type { Incoming } from "./record.ts";
@@ -13,7 +20,7 @@ export class Warnings {
   readonly #host: SpoolHost;
   readonly #label: string;
   /** When each cause of a discard or refusal occurred last. */
-  readonly #occurredAt = new Map<string, Millis>();
+  #occurredAt: LazyMap<string, Millis> = NO_ENTRIES;
 
   constructor(host: SpoolHost, label: string) {
     this.#host = host;
@@ -42,7 +49,7 @@ export class Warnings {
     const last = this.#occurredAt.get(cause) ?? -Infinity;
     if (now === last) return false;
     if (this.#occurredAt.size > MAX_LOGGED_CAUSES) this.#occurredAt.clear();
-    this.#occurredAt.set(cause, now);
+    this.#occurredAt = withEntry(this.#occurredAt, cause, now);
     return now - last >= QUIET_TIME;
   }
 }

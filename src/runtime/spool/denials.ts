@@ -4,7 +4,7 @@
  * when that loses nothing, and as often as the spool's budget allows. For a hub's own spool,
  * `endRevokedLeaves` does it.
  */
-import type { Latin1, Millis } from "../../core/index.ts";
+import { type Latin1, type LazyMap, type Millis, NO_ENTRIES, withEntry } from "../../core/index.ts";
 import { backoff, type Spool, type SpoolRecord } from "../../spool/index.ts";
 
 /** A reconnect follows after half the time that the denial has lasted, within these limits. */
@@ -18,7 +18,7 @@ const MAX_SUBJECTS = 256;
 export class Denials {
   readonly #spool: Spool;
   /** The last sequence of each subject that this link denies. The key null stands for the inbox. */
-  readonly #denied = new Map<Latin1 | null, number>();
+  #denied: LazyMap<Latin1 | null, number> = NO_ENTRIES;
   #since: Millis = Infinity;
   #dueAt: Millis = Infinity;
   #liveMessages = 0;
@@ -35,7 +35,7 @@ export class Denials {
   add(record: SpoolRecord, denied: "subject" | "inbox", now: Millis): void {
     const key = denied === "inbox" ? null : record.subject;
     if (this.#denied.size < MAX_SUBJECTS || this.#denied.has(key))
-      this.#denied.set(key, record.seq);
+      this.#denied = withEntry(this.#denied, key, record.seq);
     if (this.#dueAt < Infinity) return;
     this.#since = Math.min(this.#since, now);
     this.#dueAt = now + backoff(now - this.#since, 1 / 2, MIN_INTERVAL, MAX_INTERVAL);

@@ -7,13 +7,16 @@ import {
   type HistoryKind,
   type HistoryRun,
   isLossKind,
+  type LazyMap,
   LOSS_KINDS,
   type LossKind,
   type Millis,
+  NO_ENTRIES,
   readEntries,
   readHistory,
   RUN_NAME_LENGTH,
   SPOOL_NAME_LENGTH,
+  withEntry,
   writeEntries,
   writeHistory,
 } from "../../core/index.ts";
@@ -40,6 +43,8 @@ interface Open {
   extendedAt: Millis;
 }
 
+type OpenEntries = LazyMap<HistoryKind, Open>;
+
 export interface HistoryClocks {
   now(): Millis;
   /** The date that a message would get now. It is negative if it is uncertain. */
@@ -57,7 +62,7 @@ export class History {
   #runs: HistoryRun[];
   #closed: HistoryEntry[];
   /** By kind, the entry with sequences and the one without. */
-  readonly #open = [new Map<HistoryKind, Open>(), new Map<HistoryKind, Open>()] as const;
+  readonly #open: [OpenEntries, OpenEntries] = [NO_ENTRIES, NO_ENTRIES];
   /** What the last clean stop has saved. `last` is -1 after any other end. */
   #end: { readonly last: number; readonly lastDate: number };
   /** This run, once a fleet has begun it. */
@@ -97,12 +102,7 @@ export class History {
             : one.from === open.from && one.to >= open.to),
       );
     const open = saved === null ? [] : (readEntries(log.getNote(OPEN_NOTE) ?? "") ?? []);
-    for (const entry of open.filter((one) => !isClosed(one)))
-      this.#openOf(entry.first).set(entry.kind, {
-        entry,
-        openedAt: -Infinity,
-        extendedAt: -Infinity,
-      });
+    for (const entry of open.filter((one) => !isClosed(one))) this.#setOpen(entry, -Infinity);
   }
 
   /** A fleet has used the spool, so the history explains every sequence. */
@@ -195,8 +195,8 @@ export class History {
   }
 
   add(more: HistoryEntry): void {
-    const [map, now] = [this.#openOf(more.first), this.#clocks.now()];
-    const open = map.get(more.kind);
+    const now = this.#clocks.now();
+    const open = this.#openOf(more.first).get(more.kind);
     this.#isOpenChanged = true;
     this.#log.requestBatch();
     if (open !== undefined && continues(open, more, now)) {
@@ -210,7 +210,7 @@ export class History {
     this.#isChanged ||= this.#log.getNote(NOTE) === null;
     const entry = { ...more };
     if (more.first === 0 || more.first >= (this.#run?.first ?? Infinity)) this.#ownDates.add(entry);
-    map.set(more.kind, { entry, openedAt: now, extendedAt: now });
+    this.#setOpen(entry, now);
   }
 
   /** A message that was removed in flight has been confirmed after all. `seq` is as in `note`. */
@@ -327,8 +327,13 @@ export class History {
     this.#isChanged = this.#isOpenChanged = false;
   }
 
-  #openOf(first: number): Map<HistoryKind, Open> {
+  #openOf(first: number): OpenEntries {
     return this.#open[first === 0 ? 1 : 0];
+  }
+
+  #setOpen(entry: HistoryEntry, at: Millis): void {
+    const open = { entry, openedAt: at, extendedAt: at };
+    this.#open[entry.first === 0 ? 1 : 0] = withEntry(this.#openOf(entry.first), entry.kind, open);
   }
 
   #changed(): void {

@@ -1,5 +1,13 @@
 /** HOT PATH. Turns what happens to a spool's messages into entries of its history. */
-import { type HistoryKind, isLossKind, isText, type Millis } from "../../core/index.ts";
+import {
+  type HistoryKind,
+  isLossKind,
+  isText,
+  type LazyMap,
+  type Millis,
+  NO_ENTRIES,
+  withEntry,
+} from "../../core/index.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Removal } from "../types.ts";
@@ -21,7 +29,7 @@ export class Recorder {
   /** The last removal that was recorded. */
   readonly #last = { kind: null as HistoryKind | null, hasSeq: false, date: 0, readAt: -Infinity };
   /** The removed messages that may still be confirmed. The key is negative if the entry has no sequences. */
-  readonly #inFlight = new Map<number, HistoryKind>();
+  #inFlight: LazyMap<number, HistoryKind> = NO_ENTRIES;
 
   constructor(queue: SpoolQueue, clock: { now(): Millis }) {
     this.#queue = queue;
@@ -81,8 +89,8 @@ export class Recorder {
   /** The message that was removed last, or one that a purge has removed, is in flight. */
   mayArrive(seq: number, purged?: "purged"): void {
     const { kind, hasSeq } = this.#last;
-    if (purged !== undefined) this.#inFlight.set(seq, purged);
-    else if (kind !== null) this.#inFlight.set(hasSeq ? seq : -seq, kind);
+    if (purged !== undefined) this.#inFlight = withEntry(this.#inFlight, seq, purged);
+    else if (kind !== null) this.#inFlight = withEntry(this.#inFlight, hasSeq ? seq : -seq, kind);
   }
 
   confirmed(from: number, to: number): void {

@@ -3,7 +3,14 @@
  * responders", so a request ends with a timeout. The timeout starts at the PONG that follows the
  * request, which makes it independent of the link's speed.
  */
-import { type Assurance, json, type Millis } from "../../core/index.ts";
+import {
+  type Assurance,
+  json,
+  type LazyMap,
+  type Millis,
+  NO_ENTRIES,
+  withEntry,
+} from "../../core/index.ts";
 import type { Budget } from "./budget.ts";
 import type { Connection } from "./connection.ts";
 
@@ -30,7 +37,7 @@ export class Requests {
   readonly #link: Connection;
   readonly #budget: Budget;
   readonly #timeouts = new Set<Timeout>();
-  readonly #listeners = new Map<number, (text: string) => void>();
+  #listeners: LazyMap<number, (text: string) => void> = NO_ENTRIES;
   #lastId = 0;
 
   constructor(link: Connection, budget: Budget) {
@@ -45,7 +52,7 @@ export class Requests {
     type: json.JsonType<T>,
     answered: (answer: T) => void,
   ): void {
-    this.#listeners.set(++this.#lastId, (text) => {
+    this.#listeners = withEntry(this.#listeners, ++this.#lastId, (text) => {
       const parsed = json.readStruct(text, type);
       if (parsed.ok) answered(parsed.value);
     });

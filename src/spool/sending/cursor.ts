@@ -3,6 +3,7 @@
  * The messages of an ended hold are queued again. Until it has passed them, the cursor remembers which
  * of them were sent before, and how much room a stream has that was full.
  */
+import { type LazyMap, NO_ENTRIES, withEntry } from "../../core/index.ts";
 import type { StreamRoom } from "../hub/stream-room.ts";
 import type { SpoolRecord } from "../record.ts";
 import type { Cause, Hold, Key } from "./holds.ts";
@@ -23,9 +24,9 @@ export class Cursor {
   rewindTo = Infinity;
   /** The highest sequence of any ended hold. */
   lastReleased = 0;
-  readonly #released = new Map<Key, Released>();
+  #released: LazyMap<Key, Released> = NO_ENTRIES;
   /** By the name of the stream. */
-  readonly #rooms = new Map<string | undefined, { room: StreamRoom; cause: Cause }>();
+  #rooms: LazyMap<string | undefined, { room: StreamRoom; cause: Cause }> = NO_ENTRIES;
 
   /** The messages below this sequence are not queued. */
   get first(): number {
@@ -48,7 +49,7 @@ export class Cursor {
   }
 
   addReleased({ key, last }: Hold, isConfirmed: boolean): void {
-    this.#released.set(key, { last, isConfirmed });
+    this.#released = withEntry(this.#released, key, { last, isConfirmed });
     this.lastReleased = Math.max(this.lastReleased, last);
   }
 
@@ -68,7 +69,7 @@ export class Cursor {
   /** A stream accepts messages again. With null, its room does not limit them. */
   setRoom(cause: Cause, room: StreamRoom | null): void {
     if (room === null) this.#rooms.delete(cause.refusal.stream);
-    else this.#rooms.set(cause.refusal.stream, { room, cause });
+    else this.#rooms = withEntry(this.#rooms, cause.refusal.stream, { room, cause });
   }
 
   /** Returns null if the message fits, or else the cause of its stream's last hold. */

@@ -3,7 +3,7 @@
  * whole subject (`policy.ts`), so that it keeps its order and the backlog is not sent in vain. Holds
  * with the same cause share their retries (`retries.ts`).
  */
-import type { Latin1, Millis } from "../../core/index.ts";
+import { type Latin1, type LazyMap, type Millis, NO_ENTRIES, withEntry } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
 import { POLICIES, type Refusal } from "../policy.ts";
 
@@ -46,8 +46,8 @@ const causeKeyOf = (key: Key, refusal: Refusal): string => `${kindOf(key)} ${ref
 const isOpen = ({ cause }: Hold): boolean => POLICIES[cause.refusal.kind].holds === "sent";
 
 export class Holds {
-  readonly #holds = new Map<Key, Hold>();
-  readonly #causes = new Map<string, Cause>();
+  #holds: LazyMap<Key, Hold> = NO_ENTRIES;
+  #causes: LazyMap<string, Cause> = NO_ENTRIES;
   readonly #bytes = { messages: 0, subjects: 0 };
   /** The first refused sequence that did not fit into the table. */
   #firstUnlisted = Infinity;
@@ -146,8 +146,8 @@ export class Holds {
     cause ??= { refusal, report, holds: new Set(), since: now };
     const hold = { key, cause, first, last, width: 1, tried: [] };
     cause.holds.add(hold);
-    this.#causes.set(causeKey, cause);
-    this.#holds.set(key, hold);
+    this.#causes = withEntry(this.#causes, causeKey, cause);
+    this.#holds = withEntry(this.#holds, key, hold);
     this.#bytes[kind] += bytesOf(key);
   }
 }

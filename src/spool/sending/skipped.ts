@@ -2,7 +2,15 @@
  * The messages that a sender's cursor has passed because the peer does not take them now. Some of
  * them are removed later: those that no subscriber will need, and those that `no_interest` limits.
  */
-import { hasWildcard, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import {
+  hasWildcard,
+  isSubset,
+  type Latin1,
+  type LazyMap,
+  type Millis,
+  NO_ENTRIES,
+  withEntry,
+} from "../../core/index.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Named } from "./holds.ts";
 import type { LaneOutput, Verdict } from "../peer.ts";
@@ -28,7 +36,7 @@ export class Skipped {
   readonly #judge: (record: SpoolRecord) => Verdict | null;
   readonly #record = new SpoolRecord();
   /** The first skipped sequence of each subject, so that new interest rescans only what it must. */
-  readonly #first = new Map<Latin1, number>();
+  #first: LazyMap<Latin1, number> = NO_ENTRIES;
   /** The first skipped sequence whose subject did not fit into the map. */
   #firstUnlisted = Infinity;
   /** The first message that is blocked until the hub knows more, or until a limit is raised. */
@@ -66,7 +74,7 @@ export class Skipped {
     const known = this.#first.get(subject);
     const fits = this.#first.size < MAX_SUBJECTS && subject.length <= MAX_SUBJECT_LENGTH;
     if (known === undefined && !fits) this.#firstUnlisted = Math.min(this.#firstUnlisted, seq);
-    else if (known === undefined || seq < known) this.#first.set(subject, seq);
+    else if (known === undefined || seq < known) this.#first = withEntry(this.#first, subject, seq);
     // A subscription may be on its way, so the message waits for the peer's next answer.
     if (verdict === "unneeded") extend(this.#unneeded, seq, this.#output.asked + 1, 0);
     if (verdict === "unwanted" && typeof wait === "number")

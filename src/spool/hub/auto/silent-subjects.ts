@@ -7,7 +7,15 @@
  * - The stream works but never sees the subject, because the hub maps it elsewhere. The subject then
  *   bypasses the stream until an acknowledgement shows otherwise.
  */
-import { goQuote, isSubset, type Latin1, type Millis } from "../../../core/index.ts";
+import {
+  goQuote,
+  isSubset,
+  type Latin1,
+  type LazyMap,
+  type Millis,
+  NO_ENTRIES,
+  withEntry,
+} from "../../../core/index.ts";
 import { Patterns } from "../../patterns.ts";
 import type { HubContext } from "../connection.ts";
 import type { Finding, StreamFacts } from "../stream-api.ts";
@@ -54,7 +62,7 @@ export class SilentSubjects {
   readonly #hub: HubContext;
   readonly #bypassed: Bypassed;
   /** Since when the API has listed no stream for each listed pattern. */
-  readonly #missingSince = new Map<Latin1, Millis>();
+  #missingSince: LazyMap<Latin1, Millis> = NO_ENTRIES;
 
   constructor(hub: HubContext, bypassed: Bypassed) {
     this.#hub = hub;
@@ -89,7 +97,9 @@ export class SilentSubjects {
 
   #judgeMissing(listed: readonly Latin1[]): "forgotten" | "open" {
     const { stored, link, now } = this.#hub;
-    for (const one of listed) if (!this.#missingSince.has(one)) this.#missingSince.set(one, now);
+    for (const one of listed)
+      if (!this.#missingSince.has(one))
+        this.#missingSince = withEntry(this.#missingSince, one, now);
     const gone = listed.filter((one) => now - (this.#missingSince.get(one) ?? now) >= FORGET_AFTER);
     if (gone.length === 0) return "open";
     stored.remove("listed", (one) => gone.includes(one));

@@ -7,7 +7,15 @@
  * at an interval in which it reads a little more than 2 MB. Its speed is never extrapolated, because
  * socket buffers make it appear to read in bursts.
  */
-import { json, type Latin1, latin1ToUtf8, type Millis } from "../../../core/index.ts";
+import {
+  json,
+  type Latin1,
+  latin1ToUtf8,
+  type LazyMap,
+  type Millis,
+  NO_ENTRIES,
+  withEntry,
+} from "../../../core/index.ts";
 import type { HubContext } from "../connection.ts";
 
 const CONNZ = "$SYS.REQ.ACCOUNT.PING.CONNZ";
@@ -48,7 +56,7 @@ type PacerState = "idle" | "asking" | "off";
 export class SubscriberPacer {
   nextAt: Millis = Infinity;
   readonly #hub: HubContext;
-  readonly #reports = new Map<string, Report>();
+  #reports: LazyMap<string, Report> = NO_ENTRIES;
   #state: PacerState = "idle";
   #sent = 0;
   /** Sending stops when `#sent` reaches this. */
@@ -143,7 +151,10 @@ export class SubscriberPacer {
 
   #report(server: string, pending: number, sent: number): void {
     if (this.#reports.has(server) || this.#reports.size < MAX_SERVERS)
-      this.#reports.set(server, { limit: sent + MAX_PENDING - pending, at: this.#hub.now });
+      this.#reports = withEntry(this.#reports, server, {
+        limit: sent + MAX_PENDING - pending,
+        at: this.#hub.now,
+      });
   }
 
   #turnOff(why: string): void {

@@ -12,7 +12,10 @@ import {
   intersect,
   isSubset,
   type Latin1,
+  type LazyMap,
   type Millis,
+  NO_ENTRIES,
+  withEntry,
 } from "../../../core/index.ts";
 import { backoff } from "../../backoff.ts";
 import type { SpoolRecord } from "../../record.ts";
@@ -56,7 +59,7 @@ export class Trials {
   #followers = 0;
   #repeatAt: Millis;
   /** By sequence. A trial stays listed after its timeout, because a late answer is as good. */
-  readonly #trials = new Map<number, Trial>();
+  #trials: LazyMap<number, Trial> = NO_ENTRIES;
   /** The numbers of timeouts that are running, and of those that sending waits for. */
   #open = 0;
   #awaited = 0;
@@ -194,7 +197,7 @@ export class Trials {
   }
 
   #list(seq: number, trial: Trial): void {
-    this.#trials.set(seq, trial);
+    this.#trials = withEntry(this.#trials, seq, trial);
     for (const oldest of this.#trials.keys()) {
       if (this.#trials.size <= MAX_TRIALS + this.#open) break;
       this.#trials.delete(oldest);

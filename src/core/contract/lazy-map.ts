@@ -1,0 +1,14 @@
+/**
+ * A map that is created with its first entry. An empty `Map` takes about 180 bytes, and a hub has two
+ * dozen that usually stay empty for each device's spool.
+ */
+
+/** Only `withEntry` adds to it, so that the shared `NO_ENTRIES` stays empty. */
+export type LazyMap<K, V> = ReadonlyMap<K, V> & Pick<Map<K, V>, "delete" | "clear">;
+
+export const NO_ENTRIES: LazyMap<never, never> = new Map<never, never>();
+
+/** Sets an entry. Keep the result in place of `map`. */
+export function withEntry<K, V>(map: LazyMap<K, V>, key: K, value: V): LazyMap<K, V> {
+  return (map === NO_ENTRIES ? new Map<K, V>() : (map as Map<K, V>)).set(key, value);
+}
