@@ -1,6 +1,7 @@
 /** Brings imitated devices back to a cluster, through its fronts if it has any, and measures both kinds of servers. */
 import { cpuSecondsOf } from "../../lib/generated-cluster.mjs";
 import { memory } from "../../lib/processes.mjs";
+import { setDuplicateWindow } from "./duplicate-window.mjs";
 import { imitatedDevices } from "./imitations.mjs";
 import { connectOffice } from "./phases.mjs";
 import { checkReadings, FULL, QUICK } from "./return.mjs";
@@ -12,6 +13,8 @@ import { checkReadings, FULL, QUICK } from "./return.mjs";
  */
 
 const PROBE_MS = 1000;
+/** The manual's rule: above this many devices, the duplicate window has a second for every 15. */
+const [MAX_WITH_DEFAULT_WINDOW, DEVICES_A_SECOND] = [2000, 15];
 
 /**
  * A client of the machine sends a reading and a PING each second. Returns a function that ends this, and reports the slowest answers.
@@ -47,6 +50,8 @@ const peakMegabytes = (machines) => machines.map(({ pid }) => memory(pid).peakBy
 /** @param {Job} job */
 export async function run(job) {
   const { members, fronts } = job;
+  if (job.names.length > MAX_WITH_DEFAULT_WINDOW)
+    await setDuplicateWindow(job, Math.ceil(job.names.length / DEVICES_A_SECOND));
   const shape = job.isQuick ? QUICK : FULL;
   const hosts = (fronts.length > 0 ? fronts : members).map(({ host }) => host);
   const devices = await imitatedDevices(job, shape, hosts);

@@ -6,6 +6,7 @@ import { scan } from "../../../dist/src/office/manager/scan.js";
 import { until } from "../../lib/generated-cluster.mjs";
 import { memory, openFiles } from "../../lib/processes.mjs";
 import { summarize } from "../../lib/statistics.mjs";
+import { setDuplicateWindow } from "./duplicate-window.mjs";
 import { imitatedDevices } from "./imitations.mjs";
 import { connectOffice, startDevices, step } from "./phases.mjs";
 import { FULL } from "./return.mjs";
@@ -107,10 +108,7 @@ async function loseFront({ fronts: [lost, kept] }, { real, imitated, areAllAt, r
 /** Times are in seconds. @param {Job} job */
 export async function run(job) {
   const api = new JetStreamApi(await connectOffice(job.dir), { timeout: 60_000 });
-  if (job.duplicateSeconds !== undefined) {
-    const { config } = await api.existingStream("READINGS");
-    await api.updateStream({ ...config, duplicate_window: job.duplicateSeconds * 1e9 });
-  }
+  if (job.duplicateSeconds !== undefined) await setDuplicateWindow(job, job.duplicateSeconds);
   const { backlog } = job;
   const fleet = await startFleet(job);
   const { real, imitated, waiting } = fleet;
