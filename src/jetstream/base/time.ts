@@ -1,5 +1,5 @@
 /** RFC 3339 times with nanoseconds, which a number of milliseconds cannot hold. */
-import { rfc3339, wallTime, type WallTime } from "../../core/index.ts";
+import { formatSecond, wallTime, type WallTime } from "../../core/index.ts";
 
 /** Whole milliseconds since 1970, and the nanoseconds within that millisecond. */
 export interface Timestamp {
@@ -30,22 +30,10 @@ export function normalizeTime(text: string): string | null {
   return text.slice(0, 19) + fraction(nanosInSecond(timestamp)) + zone;
 }
 
-let cachedSecond = Number.NaN;
-let cachedText = "";
-
 /** In UTC, without trailing zeros in the fraction. */
 export function formatTimestamp(timestamp: Timestamp): string {
   const second = formatSecond(Math.floor(timestamp.time / 1000));
   return `${second}${fraction(nanosInSecond(timestamp))}Z`;
-}
-
-/** `2026-11-24T17:33:59`. Consecutive messages mostly share their second. */
-export function formatSecond(seconds: number): string {
-  if (seconds !== cachedSecond) {
-    cachedText = rfc3339(wallTime(seconds * 1000)).slice(0, -1);
-    cachedSecond = seconds;
-  }
-  return cachedText;
 }
 
 /** In milliseconds with a fraction, which is exact to about 250 ns. */

@@ -1,7 +1,7 @@
 /** The headers that tell where a message is stored, for direct gets and republished messages. */
-import { ByteWriter, utf8Bytes, VERSION_LINE } from "../../core/index.ts";
+import { ByteWriter, formatSecond, utf8Bytes, VERSION_LINE } from "../../core/index.ts";
 import type { Outbound } from "../base/host.ts";
-import { formatSecond, nanosInSecond } from "../base/time.ts";
+import { nanosInSecond } from "../base/time.ts";
 import type { MessageView } from "../store/index.ts";
 
 const ZERO = 48;

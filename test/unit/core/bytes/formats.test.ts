@@ -12,6 +12,17 @@ test("a time has Go's form in the year 1, and beyond the years of a Date", () =>
   equal(text(2 ** 63 * 1000), "275760-09-13T00:00:00Z");
 });
 
+test("a second has the text of a Date, whatever was formatted before it", () => {
+  const edges = [-86_401, -86_400, -1, 0, 9, 10, 59, 60, 599, 600, 3599, 3600, 35_999, 36_000];
+  const seconds = [0, 1_709_164_800, 1_709_251_200].flatMap((day) => edges.map((one) => day + one));
+  for (const before of seconds) {
+    for (const second of seconds) {
+      core.formatSecond(before);
+      equal(core.formatSecond(second), new Date(second * 1000).toISOString().slice(0, 19));
+    }
+  }
+});
+
 test("each format of a size keeps its units and digits", () => {
   const formats = [core.friendlyBytes, core.binaryBytes, core.decimalBytes, core.sizeText];
   const texts = (bytes: number): string[] => formats.map((format) => format(bytes));
