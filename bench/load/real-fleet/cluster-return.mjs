@@ -13,8 +13,8 @@ import { checkReadings, FULL, QUICK } from "./return.mjs";
  */
 
 const PROBE_MS = 1000;
-/** The manual's rule: above this many devices, the duplicate window has a second for every 15. */
-const [MAX_WITH_DEFAULT_WINDOW, DEVICES_A_SECOND] = [2000, 15];
+/** With more than 2,000 devices, the manual advises one second of duplicate window for every 15, and rounds up to minutes. */
+const [MAX_WITH_DEFAULT_WINDOW, DEVICES_FOR_A_MINUTE] = [2000, 15 * 60];
 
 /**
  * A client of the machine sends a reading and a PING each second. Returns a function that ends this, and reports the slowest answers.
@@ -51,7 +51,7 @@ const peakMegabytes = (machines) => machines.map(({ pid }) => memory(pid).peakBy
 export async function run(job) {
   const { members, fronts } = job;
   if (job.names.length > MAX_WITH_DEFAULT_WINDOW)
-    await setDuplicateWindow(job, Math.ceil(job.names.length / DEVICES_A_SECOND));
+    await setDuplicateWindow(job, 60 * Math.ceil(job.names.length / DEVICES_FOR_A_MINUTE));
   const shape = job.isQuick ? QUICK : FULL;
   const hosts = (fronts.length > 0 ? fronts : members).map(({ host }) => host);
   const devices = await imitatedDevices(job, shape, hosts);
