@@ -20,7 +20,7 @@ const RECOVERY_CHECK = 1000;
 
 interface Feeder {
   /** The streams that have got such a message since the last commit began, with the `failures` that are harmless. */
-  readonly streams: Map<Capturer, number>;
+  streams: Map<Capturer, number>;
   /** The PINGs that have arrived since then. */
   pings: number;
   isCommitting: boolean;
@@ -68,11 +68,11 @@ export class StreamPongs {
 
   /** A link has one commit at a time, so its PINGs are answered in order. */
   #commit(link: Link, feeder: Feeder, send: () => void): void {
-    const [streams, pings] = [[...feeder.streams], feeder.pings];
-    feeder.streams.clear();
+    const { streams, pings } = feeder;
+    feeder.streams = new Map();
     feeder.pings = 0;
     feeder.isCommitting = true;
-    let left = streams.length + 1;
+    let left = streams.size + 1;
     const committed = (): void => {
       if (--left > 0 || !isOpen(link)) return;
       feeder.isCommitting = false;

@@ -39,7 +39,7 @@ export class SharedSync {
   readonly #timer: Timer;
   readonly #paces = new WeakMap<object, Pace>();
   /** The links whose readings wait, and the callbacks of `afterReadingsOf`. */
-  readonly #senders = new Set<object | null>();
+  #senders = new Set<object | null>();
   readonly #waiters: ((areStored: boolean) => void)[] = [];
   #queue: MessageQueue | null = null;
   #hasReadings = false;
@@ -98,7 +98,7 @@ export class SharedSync {
   }
 
   #release(areStored: boolean): void {
-    this.#senders.clear();
+    this.#senders = new Set();
     if (this.#waiters.length > 0) for (const done of this.#waiters.splice(0)) done(areStored);
   }
 
