@@ -253,7 +253,12 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     const slice = scheduler.nextSlice();
     if (slice === "jobs") scheduler.jobs.runSlice();
     this.flush();
-    if (slice === "input") this.#takeDeferredInput(now);
+    if (slice !== "input") return;
+    // Short turns share the slice, because a busy event loop runs only a few slices in a second.
+    for (let left = scheduler.deferredInput.queued; left > 0; left--) {
+      this.#takeDeferredInput(now);
+      if (left > 1 && scheduler.isTurnOver()) break;
+    }
   }
 
   /** Runs the driver's own `work` on the engine: sets the time, catches exceptions and flushes. */

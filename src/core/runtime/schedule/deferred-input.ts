@@ -1,7 +1,7 @@
 /**
  * Holds input that has to wait. When a link's input takes longer than one time slice, the rest is
  * kept here and the link is not read. Waiting links then continue round-robin by account, one turn
- * (time slice) each.
+ * each, which ends with the time slice or with the link's input.
  *
  * A link can also be held: it gets no turn until every holder has released it.
  */
@@ -39,6 +39,10 @@ export class DeferredInput {
   /** The number of links that are queued or held. */
   get size(): number {
     return this.#input.size;
+  }
+
+  get queued(): number {
+    return this.#queue.size;
   }
 
   /** No link is queued for a turn. Some may be held. */

@@ -329,6 +329,21 @@ test("a CONNECT in a closed leaf link's deferred input neither replaces nor wait
   }
 });
 
+for (const [isOver, slices] of [
+  [false, 1],
+  [true, 20],
+] as const)
+  test(`20 waiting links with one PING each need ${slices} slices if time is ${isOver ? "short" : "left"}`, () => {
+    const rig = new Turns();
+    const links = Array.from({ length: 20 }, () => rig.client());
+    rig.settle();
+    for (const link of links)
+      rig.engine.scheduler.deferredInput.add(link, Buffer.from("PING\r\n"), true);
+    rig.isOver = isOver;
+    assert.equal(rig.settle(), slices);
+    for (const { id } of links) assert.ok(rig.textOf(id).endsWith("PONG\r\n"));
+  });
+
 test("a time slice does not restart when the server answers a request", () => {
   const rig = new Turns();
   const { engine } = rig;
