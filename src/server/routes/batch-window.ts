@@ -8,7 +8,7 @@
  * 1. It numbers the messages of fast batches from its leaf links. A stream works in order, so the
  *    answer to one message shows that all earlier ones are done.
  * 2. Each answer sets how many messages may be unanswered: as many as the stream takes in `TARGET_DELAY`.
- * 3. A link that sends more is paused. The paused links continue in turn.
+ * 3. A link that sends more is paused. The paused links continue in turn, and share what passes in `ROUND`.
  * 4. If no answer comes, `MIN_WINDOW` more messages pass each second.
  *
  * A link that sends no batch is never paused.
@@ -30,9 +30,12 @@ const TARGET_DELAY: Millis = 500;
 const MIN_WINDOW = 1000;
 /** By default, nats-server queues 100,000 messages for a stream, from all fronts together. */
 const MAX_WINDOW = 10_000;
-/** The weight of all turns together. A round must end before the stream forgets the open batches. */
-const ROUND = 100_000;
-const [MIN_TURN, MAX_TURN] = [16, 250];
+/** The time for all turns together. A fleet's stream forgets an open batch after a minute without a message. */
+const ROUND: Millis = 20_000;
+/** The turns follow the speed of about this much of the past. */
+const SPEED_TIME: Millis = 2000;
+/** Each turn has a fixed cost, so shorter ones would only lower the speed. */
+const [MIN_TURN, MAX_TURN] = [8, 250];
 const CROWD = 32;
 const SILENCE: Millis = 1000;
 const CHECK_INTERVAL: Millis = 100;
@@ -68,6 +71,9 @@ export class BatchWindow {
   /** The weight that a link has left of its turn. */
   readonly #turns = new WeakMap<Link, number>();
   #turn = MAX_TURN;
+  /** The weight that passes in a millisecond, as an exponential average. */
+  #speed = 0;
+  #speedAt: Millis = 0;
   #sent = 0;
   #answered = 0;
   /** The number up to which messages may pass. */
@@ -99,6 +105,10 @@ export class BatchWindow {
     return this.#sent + this.#resumed.size * this.#turn < this.#limit;
   }
 
+  get #currentSpeed(): number {
+    return this.#speed * Math.exp((this.#speedAt - this.#engine.now) / SPEED_TIME);
+  }
+
   #see(link: Link, m: Message): void {
     if (m.replyEnd === 0) this.#seeAnswer(m);
     else if (link.leaf?.solicited === false && replyEndsWith(m, BATCH_SUFFIX)) this.#count(link, m);
@@ -114,12 +124,15 @@ export class BatchWindow {
     this.#answered = number;
     this.#limit = number + Math.min(MAX_WINDOW, Math.max(MIN_WINDOW, window));
     this.#limitAt = now;
-    if (this.#paused.size > 0) this.#giveTurns();
+    if (this.#paused.size > 0) this.#reclaimTurns();
   }
 
   #count(link: Link, m: Message): void {
     const engine = this.#engine;
+    const weight = weightOf(m);
     this.#sent++;
+    this.#speed = this.#currentSpeed + weight / SPEED_TIME;
+    this.#speedAt = engine.now;
     if (!replyEndsWith(m, START_SUFFIX)) {
       const hash = hashBytes(engine.accounts.hashKey, m.bytes, m.replyStart, m.replyEnd);
       const slot = hash & (SLOTS - 1);
@@ -129,7 +142,7 @@ export class BatchWindow {
       this.#queues[slot] = this.#sent - this.#answered;
     }
     if (this.#paused.size === 0 && this.#hasRoom) return;
-    const left = (this.#turns.get(link) ?? 0) - weightOf(m);
+    const left = (this.#turns.get(link) ?? 0) - weight;
     this.#turns.set(link, left);
     // The last input of a lost link must not delay the device's next link.
     if (left > 0 || link.shutdown.transport !== "open") return;
@@ -147,19 +160,27 @@ export class BatchWindow {
     this.#timer.set(now + CHECK_INTERVAL);
   }
 
-  #giveTurns(): void {
-    const { output, scheduler } = this.#engine;
+  /**
+   * Frees the room of the turns that links have not used up. The end of another link's turn is too
+   * early for that, because several links resume before their sockets are read.
+   */
+  #reclaimTurns(): void {
     for (const link of this.#resumed) {
-      if (scheduler.deferredInput.has(link)) break;
+      if (this.#engine.scheduler.deferredInput.has(link)) break;
       this.#resumed.delete(link);
     }
-    this.#turn = Math.min(MAX_TURN, Math.max(MIN_TURN, ROUND / this.#paused.size));
+    this.#giveTurns();
+  }
+
+  #giveTurns(): void {
+    const share = (this.#currentSpeed * ROUND) / Math.max(1, this.#paused.size);
+    this.#turn = Math.min(MAX_TURN, Math.max(MIN_TURN, share));
     for (const link of this.#paused) {
       if (!this.#hasRoom) return;
       this.#paused.delete(link);
       this.#resumed.add(link);
       this.#turns.set(link, this.#turn);
-      output.stalls.proceed(link);
+      this.#engine.output.stalls.proceed(link);
     }
   }
 
@@ -173,7 +194,7 @@ export class BatchWindow {
       this.#limitAt = now;
       this.#resumed.clear();
     }
-    this.#giveTurns();
+    this.#reclaimTurns();
     if (this.#paused.size > 0) this.#timer.set(now + CHECK_INTERVAL);
   }
 }

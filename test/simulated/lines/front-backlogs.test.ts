@@ -148,26 +148,26 @@ test("the answer to a batch's first message, which precedes its storing, lets no
   ok((await answer((reply) => reply.endsWith(".900.1.$FI"))) > passed);
 });
 
-test("turns shrink when 1,000 links wait, so that a round has about 100,000 messages", async (t) => {
-  const fleet = await backlogSite(t, 0);
-  const links = await fleet.site.bareLinks(1000, "x");
-  for (const [i, write] of links.entries())
-    write(
-      upTo(300)
-        .map((n) => `LMSG backlog.${i} ${i}.${n}.1.$FI 0\r\n\r\n`)
-        .join(""),
-    );
-  await run(2 * SECOND);
-  ok(Number(fleet.paused()) > 990, `${fleet.paused()}`);
-  // No answer comes, so the front lets some links have their turn each second.
-  const before = fleet.arrived.messages.length;
-  await run(5 * SECOND);
-  const turns = new Map<string, number>();
-  for (const { subject } of fleet.arrived.messages.slice(before))
-    turns.set(subject, (turns.get(subject) ?? 0) + 1);
-  const sizes = [...turns.values()];
-  ok(sizes.length > 10 && sizes.every((size) => size >= 95 && size <= 105), sizes.join());
-});
+for (const rate of [1000, 4000])
+  test(`each of 1,000 links has a turn within 30 s if the stream takes ${rate} messages a second`, async (t) => {
+    const fleet = await backlogSite(t, 0);
+    fleet.stream.rate = rate;
+    const links = await fleet.site.bareLinks(1000, "x");
+    for (const [i, write] of links.entries())
+      write(
+        upTo(300)
+          .map((n) => `_INBOX.${i}.${n}.1.$FI`)
+          .map((reply) => `LMSG backlog.${i} ${reply} ${reply.length}\r\n${reply}\r\n`)
+          .join(""),
+      );
+    await fleet.work(10 * SECOND);
+    const before = fleet.arrived.messages.length;
+    await fleet.work(30 * SECOND);
+    const subjects = fleet.arrived.messages.slice(before).map(({ subject }) => subject);
+    equal(new Set(subjects).size, 1000);
+    const turns = subjects.filter((subject, i) => subject !== subjects[i - 1]).length;
+    ok(turns < 3000, `${turns} turns`);
+  });
 
 test("a front slows its TLS handshakes only while many links are paused", async (t) => {
   const fleet = await backlogSite(t, 40);
