@@ -148,13 +148,13 @@ export class SystemEvents {
   #connections(account: Account): void {
     if (account.name === GLOBAL) return;
     const bus = this.#bus;
-    let head: JsonObject | null = null;
+    let event: JsonObject | null = null;
     const body = function* (): Task<JsonObject> {
       const state = bus.state();
       // The same event goes to two subjects, each time with a new sequence number.
-      if (head === null) head = bus.head(state, CONNECTIONS);
-      else head = { ...head, server: bus.info(state) };
-      return { ...head, ...(yield* accountStat(state, account)) };
+      if (event !== null) return { ...event, server: bus.info(state) };
+      event = { ...bus.head(state, CONNECTIONS), ...(yield* accountStat(state, account)) };
+      return event;
     };
     bus.publishLater(`$SYS.SERVER.ACCOUNT.${account.name}.CONNS`, body);
     bus.publishLater(`$SYS.ACCOUNT.${account.name}.SERVER.CONNS`, body);
