@@ -169,6 +169,10 @@ export class SpoolConnection implements Connection {
     return this.output.line.answerTime;
   }
 
+  get heldUpUntil(): Millis {
+    return this.output.heldUpUntil;
+  }
+
   get bytesWritten(): number {
     return this.output.meter?.written ?? this.link.outBytes;
   }

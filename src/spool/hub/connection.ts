@@ -35,6 +35,8 @@ export interface Connection {
   /** The line's round trip, and how long the answer to a small packet may take. */
   readonly roundTrip: Millis;
   readonly answerTime: Millis;
+  /** Until this time, the other end counts as having paused the link. */
+  readonly heldUpUntil: Millis;
   /** The bytes that the link has written, after compression. */
   readonly bytesWritten: number;
   /** The bytes received so far that may have delayed answers, although a PONG has passed them. */

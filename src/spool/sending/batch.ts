@@ -8,6 +8,8 @@ export class Batch implements BatchPlace {
   readonly openedAt: Millis;
   /** The link's position before the first message. */
   readonly start: number;
+  /** The link's position after the last message so far. */
+  position = 0;
   count = 0;
   isClosed = false;
   acknowledged = 0;

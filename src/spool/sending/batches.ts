@@ -187,7 +187,8 @@ export class Batches {
   sent(): void {
     const batch = this.#batch as Batch;
     const output = this.#output;
-    if (batch.duePosition === Infinity && batch.expectsAnswer) batch.duePosition = output.position;
+    batch.position = output.position;
+    if (batch.duePosition === Infinity && batch.expectsAnswer) batch.duePosition = batch.position;
     if (!batch.isClosed && this.#rate === 0) return;
     const { now } = this.#hub;
     if (batch.isClosed) batch.end(now);

@@ -23,6 +23,49 @@ test("a stream that stores 50 messages a second gets no repeats", () => {
   deepEqual([hub.arrived.length, h.spool.state.msgs], [3000, 0]);
 });
 
+/** The hub has read a part of a batch, which its stream does not answer yet. */
+function startUnanswered() {
+  const { h, hub } = start(1000);
+  hub.connect(100);
+  while (hub.arrived.length < 10) hub.step();
+  hub.step(0, 0);
+  while (hub.ingest.length < 300) hub.step(Infinity, 0);
+  ok(Number(hub.line?.up.length) > 0);
+  /** The hub reads so many items in each second, and its stream stores nothing. */
+  const wait = (seconds: number, read: number, isPaused: boolean): void => {
+    for (let i = 0; i < seconds; i++) {
+      if (isPaused && hub.line) hub.line.heldUpUntil = hub.line.hub.now + 5000;
+      hub.step(read, 0);
+      h.advance(1000);
+    }
+  };
+  return { hub, wait };
+}
+
+test("a late answer causes no repeat while the hub has paused the link within a batch", () => {
+  const { hub, wait } = startUnanswered();
+  wait(60, 2, true);
+  hub.run(5000);
+  deepEqual([hub.arrived.length, hub.stored], [1000, numbers(1, 1000)]);
+});
+
+for (const [cause, read, isPaused] of [
+  ["the pause has ended", 2, false],
+  ["the paused hub has read all of it", Infinity, true],
+] as const)
+  test(`a batch without an answer times out when ${cause}`, () => {
+    const { hub, wait } = startUnanswered();
+    wait(10, 2, true);
+    hub.drops = () => true;
+    hub.ingest = [];
+    wait(30, read, isPaused);
+    for (let i = 0; i < 2; i++) hub.step(Infinity, 0);
+    ok(new Set(hub.arrived.map(({ body }) => body)).size < hub.arrived.length, "a repeat");
+    hub.drops = () => false;
+    hub.run(60_000);
+    deepEqual(hub.stored, numbers(1, 1000));
+  });
+
 test("skipped messages go in batches once the stream takes their subject", () => {
   const { h, hub } = start(100);
   for (const body of numbers(101, 3000)) h.publish("t.b", body);

@@ -64,6 +64,7 @@ export class PlainLink implements Connection {
   readonly answerTime = 0;
   readonly bytesAheadOfAnswers = 0;
   readonly mayClose = true;
+  heldUpUntil = -Infinity;
   bytesWritten = 0;
   readonly #problems = new Set<string>();
 

@@ -18,8 +18,6 @@ const EASED_PART = 0.5;
  * unreliable.
  */
 const PROOF_TIME: Millis = 2500;
-/** How long a peer's "paused" signal is valid. A paused peer repeats it every second. */
-const HELD_UP_TIME: Millis = 5000;
 /** What one chunk of input can add to a backlog, besides the payload that it ends. */
 const CHUNK_BYTES = 512 * 1024;
 /**
@@ -132,7 +130,7 @@ export function checkPending(engine: OutputHost, link: Link): void {
  * Backlog beyond the pause mark is ignored: it comes from producers that were not paused.
  */
 function isTooSlow(now: Millis, link: Link, output: PacedOutput, maxLag: Millis): boolean {
-  if (now - output.heldUpAt < HELD_UP_TIME) {
+  if (now < output.heldUpUntil) {
     output.slowSince = Number.POSITIVE_INFINITY;
     return false;
   }
