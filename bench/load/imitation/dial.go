@@ -60,6 +60,7 @@ type link struct {
 	batchID, batchFirst, batchCount int
 	isBatchClosed                   bool
 	failuresLeft, probeAt, ackDue   float64
+	pausedAt                        float64
 }
 
 type device struct {

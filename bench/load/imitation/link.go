@@ -61,12 +61,18 @@ func (d *device) checkLink(l *link, t float64) {
 		l.pingAt = t + 120000
 		l.flush(true)
 	}
+	// A batch waits again while the hub has paused the link before its last message.
+	if l.ackDue > 0 && t >= l.ackDue && l.phase == "batch" && l.read < l.cursor && t-l.pausedAt < 5000 {
+		l.ackDue = 0
+		d.awaitAnswer(l)
+	}
 	if l.ackDue > 0 && t >= l.ackDue {
 		count("overdue", 1)
 		if l.phase == "probe" || l.phase == "batch" {
 			d.batchFailed(l, 1)
 		} else {
-			l.cursor, l.read, l.ackDue, l.probeAt = d.confirmed, d.confirmed, 0, t+7000
+			l.probeAt = t + 7000
+			d.rewind(l)
 		}
 	}
 	if l.probeAt > 0 && t >= l.probeAt {
@@ -75,9 +81,18 @@ func (d *device) checkLink(l *link, t float64) {
 	}
 }
 
+// The open PINGs cover none of the repeats.
+func (d *device) rewind(l *link) {
+	l.cursor, l.read, l.ackDue = d.confirmed, d.confirmed, 0
+	for i := range l.pings {
+		l.pings[i].cursor = d.confirmed
+	}
+}
+
 func (d *device) batchFailed(l *link, cost float64) {
 	count("repeated", l.cursor-d.confirmed)
-	l.phase, l.cursor, l.read, l.ackDue = "", d.confirmed, d.confirmed, 0
+	l.phase = ""
+	d.rewind(l)
 	if l.failuresLeft -= cost; l.failuresLeft <= 0 {
 		l.phase = "single"
 		count("givenUp", 1)
@@ -164,6 +179,8 @@ func (d *device) receive(l *link, text string, words []string, body []byte) {
 	switch {
 	case text == "PING\r\n":
 		l.say("PONG\r\n")
+	case text == "+OK\r\n":
+		l.pausedAt = now()
 	case text == "PONG\r\n" && len(l.pings) > 0:
 		d.ponged(l)
 	case strings.HasPrefix(text, "-ERR"):

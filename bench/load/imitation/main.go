@@ -3,9 +3,9 @@
 //
 // They send what a device of Frond 0.11.0 sends: TLS, S2, the JWT login, interest, statuses, and a probe and a fast
 // batch within a send window. They also keep its times: the pauses between attempts at each address, the handshake
-// timeouts, the wait for acknowledgements, and the replacement of a silent link. They have no disk and no `linger`, they
-// acknowledge a request without answering it, and their retry of single readings is simpler. Each dials from a loopback
-// address of its own.
+// timeouts, the wait for acknowledgements, which a pause of the link extends as in 3.0.0, and the replacement of a silent link.
+// They have no disk and no `linger`, they acknowledge a request without answering it, and their retry of single
+// readings is simpler. Each dials from a loopback address of its own.
 package main
 
 import (

@@ -1,7 +1,6 @@
 /** Brings imitated devices back to a cluster, through its fronts if it has any, and measures both kinds of servers. */
 import { cpuSecondsOf } from "../../lib/generated-cluster.mjs";
 import { memory } from "../../lib/processes.mjs";
-import { setDuplicateWindow } from "./duplicate-window.mjs";
 import { imitatedDevices } from "./imitations.mjs";
 import { connectOffice } from "./phases.mjs";
 import { checkReadings, FULL, QUICK } from "./return.mjs";
@@ -13,8 +12,6 @@ import { checkReadings, FULL, QUICK } from "./return.mjs";
  */
 
 const PROBE_MS = 1000;
-/** With more than 2,000 devices, the manual advises one second of duplicate window for every 15, and rounds up to minutes. */
-const [MAX_WITH_DEFAULT_WINDOW, DEVICES_FOR_A_MINUTE] = [2000, 15 * 60];
 
 /**
  * A client of the machine sends a reading and a PING each second. Returns a function that ends this, and reports the slowest answers.
@@ -50,8 +47,6 @@ const peakMegabytes = (machines) => machines.map(({ pid }) => memory(pid).peakBy
 /** @param {Job} job */
 export async function run(job) {
   const { members, fronts } = job;
-  if (job.names.length > MAX_WITH_DEFAULT_WINDOW)
-    await setDuplicateWindow(job, 60 * Math.ceil(job.names.length / DEVICES_FOR_A_MINUTE));
   const shape = job.isQuick ? QUICK : FULL;
   const hosts = (fronts.length > 0 ? fronts : members).map(({ host }) => host);
   const devices = await imitatedDevices(job, shape, hosts);

@@ -38,14 +38,17 @@ async function realDevices(job, { roundTrip, backlog, spread }) {
 /** Fails unless each subject of each device has exactly its readings. @param {Pick<Job, "dir" | "names">} job @param {typeof FULL} shape */
 export async function checkReadings(job, { backlog }) {
   const each = backlog / SUBJECTS;
+  let [missing, extra] = [0, 0];
   for (let i = 0; i < SUBJECTS; i++) {
     const { subjects = {} } = await streamState(job, "READINGS", `telemetry.*.tank.${i}`);
     for (const name of job.names) {
       const count = subjects[`telemetry.${name}.tank.${i}`] ?? 0;
-      if (count !== each)
-        throw new Error(`the hub has ${count} of ${each} readings of ${name} on tank.${i}`);
+      missing += Math.max(0, each - count);
+      extra += Math.max(0, count - each);
     }
   }
+  if (missing + extra > 0)
+    throw new Error(`the hub lacks ${missing} readings, and has ${extra} too many`);
 }
 
 /** @param {Job} job */
