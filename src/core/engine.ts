@@ -255,10 +255,8 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     this.flush();
     if (slice !== "input") return;
     // Short turns share the slice, because a busy event loop runs only a few slices in a second.
-    for (let left = scheduler.deferredInput.queued; left > 0; left--) {
-      this.#takeDeferredInput(now);
-      if (left > 1 && scheduler.isTurnOver()) break;
-    }
+    do this.#takeDeferredInput(now);
+    while (!scheduler.deferredInput.isEmpty && this.world.isTurnOver?.(now) === false);
   }
 
   /** Runs the driver's own `work` on the engine: sets the time, catches exceptions and flushes. */

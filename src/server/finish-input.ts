@@ -2,7 +2,7 @@
 import { type BaseEngine, latin1 } from "../core/index.ts";
 
 /**
- * Limits how long waiting input delays a shutdown, to about 20 s of work. It counts turns instead
+ * Limits how long waiting input delays a shutdown, to about 20 s of work. It counts slices instead
  * of time, so that an overloaded machine processes as much as an idle one.
  */
 const MAX_TURNS = 4000;

@@ -61,10 +61,9 @@ func (d *device) checkLink(l *link, t float64) {
 		l.pingAt = t + 120000
 		l.flush(true)
 	}
-	// A batch waits again while the hub has paused the link before its last message.
-	if l.ackDue > 0 && t >= l.ackDue && l.phase == "batch" && l.read < l.cursor && t-l.pausedAt < 5000 {
-		l.ackDue = 0
-		d.awaitAnswer(l)
+	// A batch waits on while the hub has paused the link before its last message.
+	if l.ackDue > 0 && l.phase == "batch" && l.read < l.cursor {
+		l.ackDue = max(l.ackDue, l.pausedAt+5000)
 	}
 	if l.ackDue > 0 && t >= l.ackDue {
 		count("overdue", 1)

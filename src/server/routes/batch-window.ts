@@ -124,7 +124,7 @@ export class BatchWindow {
     this.#answered = number;
     this.#limit = number + Math.min(MAX_WINDOW, Math.max(MIN_WINDOW, window));
     this.#limitAt = now;
-    if (this.#paused.size > 0) this.#reclaimTurns();
+    if (this.#paused.size + this.#resumed.size > 0) this.#reclaimTurns();
   }
 
   #count(link: Link, m: Message): void {

@@ -223,8 +223,7 @@ export class SendBuffer {
       if (queue.isEmpty) continue;
       const { first } = queue;
       this.#complete(queue);
-      queue.awaitPause(output, link);
-      if (queue.first === first && queue.isOverdue(now)) {
+      if (queue.first === first && queue.isOverdue(output, link, now)) {
         this.#timeOut(queue);
         this.#complete(queue);
       }

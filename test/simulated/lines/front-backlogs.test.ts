@@ -6,6 +6,7 @@ import { MINUTE, SECOND } from "./site.ts";
 import { clock, run, runUntil } from "./virtual-time.ts";
 
 const { Client } = await import("./client.ts");
+const { now } = await import("../../../src/runtime/clock.ts");
 
 const STEP = 50;
 
@@ -201,6 +202,22 @@ test("without any answer, batches still pass slowly, and their links stay up", a
   ok(await runUntil(() => fleet.arrived.messages.length === 40_000, MINUTE));
   deepEqual(fleet.site.logged(/suspect|stalled|Slow|Leafnode connection closed/), []);
   equal(fleet.paused(), 0);
+});
+
+test("a device knows from the start of a pause until its end that it is paused", async (t) => {
+  const fleet = await backlogSite(t, 1);
+  const { engine } = fleet.site.server("pump-0");
+  const link = [...engine.links.values()].find(({ leaf }) => leaf !== null);
+  const isHeldUp = () => Number(link?.paced?.heldUpUntil) > now();
+  equal(isHeldUp(), false);
+  fleet.send(0, 10_000);
+  await run(SECOND / 2);
+  while (fleet.arrived.messages.length < 10_000) {
+    ok(isHeldUp());
+    await run(SECOND / 2);
+  }
+  await run(10 * SECOND);
+  equal(isHeldUp(), false);
 });
 
 test("a reload that turns the setting off releases the paused links", async (t) => {

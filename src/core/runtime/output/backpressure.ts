@@ -210,9 +210,10 @@ export class Stalls {
     const { now } = this.#engine;
     const { paced } = source;
     if (paced === null) return;
+    // A detained link gets the first at once, because its spool's timeout may already run.
+    const pausedAt = this.#detained.has(source) ? 0 : source.stalledAt;
     // Many short pauses add up, since they look like one long pause to the peer.
-    if (paced.pausedFor + now - Math.max(source.pingSent, source.stalledAt) < KEEPALIVE_INTERVAL)
-      return;
+    if (paced.pausedFor + now - Math.max(source.pingSent, pausedAt) < KEEPALIVE_INTERVAL) return;
     paced.pausedFor = 0;
     source.pingSent = now;
     paced.pingWanted = paced.window.mayPing;

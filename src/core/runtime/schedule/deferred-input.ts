@@ -41,10 +41,6 @@ export class DeferredInput {
     return this.#input.size;
   }
 
-  get queued(): number {
-    return this.#queue.size;
-  }
-
   /** No link is queued for a turn. Some may be held. */
   get isEmpty(): boolean {
     return this.#queue.size === 0;

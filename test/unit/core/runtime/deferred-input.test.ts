@@ -344,6 +344,22 @@ for (const [isOver, slices] of [
     for (const { id } of links) assert.ok(rig.textOf(id).endsWith("PONG\r\n"));
   });
 
+test("a shared slice does not restart when the server announces the end of a link", () => {
+  const rig = new Turns();
+  const { engine } = rig;
+  const links = Array.from({ length: 50 }, () => rig.client());
+  rig.settle();
+  for (const link of links) {
+    engine.scheduler.deferredInput.add(link, Buffer.from("PUB a 0\r\n\r\n"), true);
+    engine.closed(link.id, "Read Error", rig.now);
+  }
+  let clock = rig.now;
+  engine.world.isTurnOver = (began): boolean => clock - began > 5;
+  engine.observer = { closed: () => engine.at(++clock, () => {}) };
+  engine.advance(rig.now);
+  assert.equal(links.filter(({ state }) => state === "closed").length, 6);
+});
+
 test("a time slice does not restart when the server answers a request", () => {
   const rig = new Turns();
   const { engine } = rig;
