@@ -8,7 +8,8 @@
  * 1. It numbers the messages of fast batches from its leaf links. A stream works in order, so the
  *    answer to one message shows that all earlier ones are done.
  * 2. Each answer sets how many messages may be unanswered: as many as the stream takes in `TARGET_DELAY`.
- * 3. A link that sends more is paused. The paused links continue in turn, and share what passes in `ROUND`.
+ * 3. A link that sends more is paused. The paused links continue in turn. The size of a turn follows
+ *    the measured speed, so that each link has one within `ROUND`.
  * 4. If no answer comes, `MIN_WINDOW` more messages pass each second.
  *
  * A link that sends no batch is never paused.
@@ -32,9 +33,9 @@ const MIN_WINDOW = 1000;
 const MAX_WINDOW = 10_000;
 /** The time for all turns together. A fleet's stream forgets an open batch after a minute without a message. */
 const ROUND: Millis = 20_000;
-/** The turns follow the speed of about this much of the past. */
+/** The speed is averaged over about this time. */
 const SPEED_TIME: Millis = 2000;
-/** Each turn has a fixed cost, so shorter ones would only lower the speed. */
+/** The weight of one turn. Each turn has a fixed cost, so one below the minimum would only lower the speed. */
 const [MIN_TURN, MAX_TURN] = [8, 250];
 const CROWD = 32;
 const SILENCE: Millis = 1000;

@@ -210,7 +210,7 @@ export class Stalls {
     const { now } = this.#engine;
     const { paced } = source;
     if (paced === null) return;
-    // A detained link gets the first at once, because its spool's timeout may already run.
+    // A detained link gets its first +OK at once, because its spool's timeout may be running.
     const pausedAt = this.#detained.has(source) ? 0 : source.stalledAt;
     // Many short pauses add up, since they look like one long pause to the peer.
     if (paced.pausedFor + now - Math.max(source.pingSent, pausedAt) < KEEPALIVE_INTERVAL) return;
